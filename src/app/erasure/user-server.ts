@@ -64,7 +64,8 @@ export function serveUsersOn(
     if (!endsInName)
       throw new StoreError('ERR_OPTIONS', 'eraseGroup needs a text that ends in neither : nor /.')
     const mayHaveFiles = utf8Bytes(prefix) <= groupBytesMax
-    await eraseGroup(peer, prefix, { ...dependencies, files: mayHaveFiles ? files : undefined })
+    const erasing = { ...dependencies, files: mayHaveFiles ? files : undefined }
+    await eraseGroup(peer, prefix, erasing, { pastSlash: false })
   }
 
   async function eraseAccounts(user: string): Promise<void> {

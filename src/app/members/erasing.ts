@@ -3,6 +3,8 @@
  * user's actions, and any back end resumes it after a crash.
  */
 import { cutoffGraceMs } from '../../dynamo/core/limits.ts'
+import { grantsKey } from '../../dynamo/core/members/grants.ts'
+import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { writingAs } from '../../store/extension/write-author.ts'
@@ -70,18 +72,27 @@ async function erase(dependencies: EraserDependencies, team: string): Promise<vo
   await dependencies.memberships.forget(team)
 }
 
-/** Erases all that a grant for `scope` covers: its list, its subscopes, shared text and files. */
+/**
+ * Erases the list `scope` with its subscopes, shared text and files. The id of a team and the
+ * escaped name of a user have no slash, so `jobs:acme/photos` is Acme's too. A scope that the app
+ * names may have one: `photos:ada/work` can be the list of the user `ada/work`. So without
+ * `pastSlash`, only what a grant for `scope` covers is erased.
+ */
 export async function eraseGroup(
   peer: Peer,
   scope: string,
-  { namesUnder, files, signal }: Pick<EraserDependencies, 'namesUnder' | 'files' | 'signal'>
+  { namesUnder, files, signal }: Pick<EraserDependencies, 'namesUnder' | 'files' | 'signal'>,
+  { pastSlash } = { pastSlash: true }
 ): Promise<void> {
   const options = { w: majorityOf(peer).write.w, signal }
+  const grants = [{ prefix: utf8(scope), read: true, write: false }]
+  const isCovered = (list: Uint8Array): boolean =>
+    pastSlash || grantsKey(grants, 'read', itemKey(list, utf8('any')))
   await writingAs({ via: 'erasure' }, async () => {
     for await (const list of namesUnder(peer, 'lists', utf8(scope), signal))
-      await peer.deleteList(list, options)
+      if (isCovered(list)) await peer.deleteList(list, options)
     for await (const key of namesUnder(peer, 'keys', utf8(scope), signal))
       await peer.delete(key, null, { ...options, force: true })
   })
-  await files?.deleteGroup(scope, { subgroups: true })
+  await files?.deleteGroup(scope, { subgroups: true, pastSlash })
 }

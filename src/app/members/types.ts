@@ -262,7 +262,12 @@ export interface ServeTeamsOptions {
   readonly renew: (user: string) => Promise<unknown>
   /** The handler whose files of a deleted team are erased. @default the app has no files */
   readonly files?:
-    | { deleteGroup(group: string, options: { readonly subgroups: true }): Promise<unknown> }
+    | {
+        deleteGroup(
+          group: string,
+          options: { readonly subgroups: true; readonly pastSlash?: boolean }
+        ): Promise<unknown>
+      }
     | undefined
   /** Gets each failure of erasing, or of finishing a change that was cut off, which is then tried again. @default it is written to the console */
   readonly onError?: ((error: unknown) => void) | undefined

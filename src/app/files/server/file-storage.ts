@@ -1,8 +1,8 @@
 /**
  * The port for the server's file storage. A path is `user/group/id`, and is written once.
  *
- * A *group* is the unit of access, such as one board. Its *subgroups* are the groups whose names
- * continue its name after a `/` or `:`. In a path, each name is escaped as a *segment*
+ * A *group* is the unit of access, such as one board. Its *subgroups* are the groups that
+ * a grant for it covers (`isSelected`). In a path, each name is escaped as a *segment*
  * (`files/reference.ts`). The *handler* is the server's HTTP endpoint for files.
  */
 import { unfolded } from '../../../files/reference.ts'
@@ -51,6 +51,8 @@ export interface FileStorage {
 export interface Selection {
   readonly group: string
   readonly hasSubgroups: boolean
+  /** True if the subgroups of `board:4` include `board:4/a`. */
+  readonly isPastSlash?: boolean
   /** Only paths that sort after this one. */
   readonly after: string
 }
@@ -125,14 +127,17 @@ export const tombstonesFolder = '.deleted'
 export const arrivalsFolder = '.arrived'
 
 /**
- * True if a listing includes the group with this segment. `board:4` has the
- * subgroups `board:4/a` and `board:4:b`, and not `board:42`.
+ * True if a listing includes the group with this segment. `board` has the subgroups `board/a` and
+ * `board:4`, and `board:4` has `board:4:b`, and not `board:42`. As for grants, a slash behind a
+ * colon is part of a name, so `photos:ada` does not have the files of the user `ada/work`.
  */
-export function isSelected({ group, hasSubgroups }: Selection, segment: string): boolean {
+export function isSelected(selection: Selection, segment: string): boolean {
+  const { group, hasSubgroups, isPastSlash = false } = selection
   if (segment === group) return true
   // A long segment is split across folders, and `unfolded` joins it.
   const whole = unfolded(group)
   // `_2f` and `_3a` are the escapes of `/` and `:`.
-  const starts = /_(2f|3a)$/.test(whole) ? [whole] : [`${whole}_2f`, `${whole}_3a`]
+  const separators = whole.includes('_3a') && !isPastSlash ? ['_3a'] : ['_2f', '_3a']
+  const starts = /_(2f|3a)$/.test(whole) ? [whole] : separators.map(each => whole + each)
   return hasSubgroups && starts.some(start => unfolded(segment).startsWith(start))
 }

@@ -39,11 +39,17 @@ import { wraps, wrapsUpload } from './wrapped-storage.ts'
 /** The options of `deleteGroup`. */
 export interface FileGroupOptions {
   /**
-   * Includes the groups that a grant for this one covers: for `board:4` that is `board:4/notes` and
-   * `board:4:7`, and not `board:42`.
+   * Includes the groups that a grant for this one covers: for `board:4` that is `board:4:7`, and
+   * neither `board:42` nor `board:4/notes`.
    * @default false
    */
   readonly subgroups?: boolean | undefined
+  /**
+   * With `subgroups`, includes `board:4/notes` too. Use it only if the names in your groups cannot
+   * have a slash, since `photos:ada` then includes the files of the user `ada/work`.
+   * @default false
+   */
+  readonly pastSlash?: boolean | undefined
 }
 
 /** The options of `list`. */
@@ -206,7 +212,12 @@ export class StoredFiles {
   }
 
   async list(group: unknown, options: unknown): Promise<FilePage> {
-    const reader = new OptionReader('list options', options, ['subgroups', 'after', 'limit'])
+    const reader = new OptionReader('list options', options, [
+      'subgroups',
+      'pastSlash',
+      'after',
+      'limit'
+    ])
     const limit = reader.integer('limit', 1000, 1, 10_000)
     const after = reader.text('after', '', 4096)
     if (after !== '' && !isPath(after))
@@ -234,7 +245,7 @@ export class StoredFiles {
   }
 
   async deleteGroup(group: unknown, options: unknown): Promise<DeletedFiles> {
-    const reader = new OptionReader('deleteGroup options', options, ['subgroups'])
+    const reader = new OptionReader('deleteGroup options', options, ['subgroups', 'pastSlash'])
     // `board:${id}` with an empty id must not delete the files of all boards.
     if (reader.get('subgroups') === true && /[:/]$/.test(String(group)))
       reader.problem('ERR_OPTIONS', 'with subgroups, the group must not end in a colon or a slash')
@@ -291,6 +302,7 @@ function mismatchError(): StoreError {
 
 function selectionOf(group: unknown, reader: OptionReader, after: string): Selection {
   const hasSubgroups = reader.boolean('subgroups', false)
+  const isPastSlash = reader.boolean('pastSlash', false)
   reader.finish()
-  return { group: segmentOf(group, 'group'), hasSubgroups, after }
+  return { group: segmentOf(group, 'group'), hasSubgroups, isPastSlash, after }
 }

@@ -155,13 +155,14 @@ describe.each(storages)('with %s', kind => {
     }
     const of = (...groups: string[]) => groups.flatMap(group => paths.get(group) ?? []).sort()
     expect(await listed(false)).toEqual(of('board:4'))
-    expect(await listed(true)).toEqual(of('board:4', 'board:4/a', 'board:4:b'))
+    expect(await listed(true)).toEqual(of('board:4', 'board:4:b'))
     expect(await handle.deleteGroup('board:4')).toEqual({ files: 6, bytes: 60 })
-    expect(await handle.deleteGroup('board:4', { subgroups: true })).toEqual({
-      files: 6,
-      bytes: 60
-    })
+    const ofOneGroup = { files: 3, bytes: 30 }
+    expect(await handle.deleteGroup('board:4', { subgroups: true })).toEqual(ofOneGroup)
     expect(await listed(true)).toEqual([])
+    expect((await handle.list('board:4/a')).files).toHaveLength(3)
+    const all = { subgroups: true, pastSlash: true }
+    expect(await handle.deleteGroup('board:4', all)).toEqual(ofOneGroup)
     expect((await handle.list('board:42')).files).toHaveLength(3)
   })
 
