@@ -67,6 +67,8 @@ export interface Destination {
 /** The public calls, and the further calls that a group's files need. */
 export interface FileInternals extends Pick<FileQueue, 'enqueue'> {
   readonly files: Files
+  /** Aborts when the files are closed or forgotten. */
+  readonly closed: AbortSignal
   /** Gets a file's ciphertext, from this device or else from the remote. */
   encrypted(file: FileReference): Promise<Blob>
   /** Makes a file unsent again, if this device has it. */
@@ -183,6 +185,7 @@ class DeviceFiles implements Files {
     const rows = files.#rows
     return {
       files,
+      closed: files.#closed.signal,
       enqueue: (file, stored) => files.#enqueuing(() => files.#queue.enqueue(file, stored)),
       // `false` leaves the file free to be evicted from the cache.
       encrypted: file => files.#fetcher.obtain(file, false, files.#closed.signal),

@@ -17,8 +17,9 @@ export interface FilesOptions {
    * Makes the files a part of this peer: its actions wait for them, and its sign-out counts and
    * deletes them. An upload waits up to 30 seconds for the peer's unsent writes.
    *
-   * A page that has called `createPeer` must give this option, or gets `ERR_OPTIONS`. With `null`,
-   * the files outlast the peer's sign-out, until you call `files.forget()`.
+   * A page that has called `createPeer` must give this option, or gets `ERR_OPTIONS`. So does a
+   * later `createPeer`, while files are open without it. With `null`, the files outlast the peer's
+   * sign-out, until you call `files.forget()`.
    * @default none
    */
   readonly peer?: Peer | Pick<Peer, 'sync'> | null | undefined

@@ -181,6 +181,15 @@ test('useFile gives a URL, and releases it', async () => {
   await expect(fetch(url)).rejects.toThrow()
 })
 
+test('a page cannot start a peer whose sign-out would miss its open files', async () => {
+  const files = await openFiles({ storage: crypto.randomUUID(), url: '/files', user: 'ada' })
+  onTestFinished(() => files.close())
+  await expect(createPeer({ cluster: 'photos', storage: 'memory' })).rejects.toMatchObject({
+    code: 'ERR_OPTIONS',
+    message: expect.stringContaining('peer: null')
+  })
+})
+
 test('a page with a peer cannot open files that its sign-out would miss', async () => {
   const options = { storage: crypto.randomUUID(), url: '/files', user: 'ada' }
   const refused = openFiles(options).catch((error: unknown) => error)

@@ -19,28 +19,48 @@ import { HandlerRemote } from './handler-remote.ts'
 export async function openFilesOn(openDevice: OpenDevice, options: FilesOptions): Promise<Files> {
   checkBrowser()
   const settings = settingsOf(options)
-  if (options.peer === undefined) await mustHaveNoPeer()
+  const release = options.peer === undefined ? await withoutPeer() : undefined
   const destinationOf = (device: Device): Destination => ({
     remote: new HandlerRemote(settings, device.put),
     pathOf: randomPaths(settings.user)
   })
-  return (await openDeviceFiles(openDevice, settings, destinationOf)).files
+  try {
+    const { files, closed } = await openDeviceFiles(openDevice, settings, destinationOf)
+    if (closed.aborted) release?.()
+    else closed.addEventListener('abort', () => release?.())
+    return files
+  } catch (error) {
+    release?.()
+    throw error
+  }
 }
+
+/** How many files this page has open, or is opening, without the option `peer`. */
+let openWithoutPeer = 0
 
 /**
  * A sign-out deletes only the files that are a part of its peer. Without the option `peer`, Ada's
- * photos would stay in the browser that Ben uses next.
+ * photos would stay in the browser that Ben uses next. So whichever of `openFiles` and `createPeer`
+ * comes second fails. Call the result when the files are closed, which allows a peer again.
  */
-async function mustHaveNoPeer(): Promise<void> {
+async function withoutPeer(): Promise<() => void> {
   // This lets the page call `createPeer` first, as in `Promise.all([openFiles(…), createPeer(…)])`.
   await Promise.resolve()
-  if (thisPage.hasPeer)
-    throw new StoreError(
-      'ERR_OPTIONS',
-      'This page has a peer. Give it to openFiles as the option peer, so that a sign-out deletes ' +
-        'the files too. To keep the files apart from it, pass peer: null.'
-    )
+  if (thisPage.hasPeer) throw missedFilesError('This page has a peer. Give it')
+  openWithoutPeer += 1
+  thisPage.beforePeer = () => {
+    if (openWithoutPeer > 0)
+      throw missedFilesError('This page has opened files. Create the peer first, and give it')
+  }
+  return () => void (openWithoutPeer -= 1)
 }
+
+const missedFilesError = (start: string): StoreError =>
+  new StoreError(
+    'ERR_OPTIONS',
+    `${start} to openFiles as the option peer, so that a sign-out deletes the files too. To keep ` +
+      'the files apart from it, pass peer: null.'
+  )
 
 /**
  * Names new files `USER/GROUP/RANDOM`. Here a *group* is a unit of access to files, such as a

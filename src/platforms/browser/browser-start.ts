@@ -46,6 +46,7 @@ async function memberWithMailboxes(scripts: Scripts): ReturnType<Engine.LoadMemb
 
 export async function startInBrowser(appOptions: PeerOptions, scripts: Scripts): Promise<Peer> {
   checkBrowser()
+  thisPage.beforePeer?.()
   thisPage.hasPeer = true
   // jsdom has no `isSecureContext`, and is let through, because a peer in memory works there.
   if ('isSecureContext' in globalThis && !globalThis.isSecureContext) {
