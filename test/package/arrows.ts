@@ -280,6 +280,7 @@ const exceptions: readonly Exception[] = [
       'store/engine/invite/invite.ts',
       'store/sync/device/backup-format.ts',
       'store/sync/device/backup-reader.ts',
+      'adapters/buckets/volume.ts',
       'adapters/filesystem/disk-space.ts',
       'adapters/filesystem/filesystem-error.ts'
     ]

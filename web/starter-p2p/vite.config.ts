@@ -3,6 +3,7 @@ import { hash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import type { Server } from 'node:http'
 import { resolve } from 'node:path'
+import process from 'node:process'
 import react from '@vitejs/plugin-react'
 import { startRelay, type Relay } from 'dynamesh/relay'
 import { defineConfig, loadEnv, type HttpServer, type Plugin } from 'vite'
@@ -14,6 +15,8 @@ function localRelay(): Plugin {
   // When Vite restarts, its new server listens only after the old one has given the folder up.
   const serve = (server: HttpServer | null, storage: string) =>
     void server?.once('listening', () => {
+      // A preview counts as production, where a relay in a container would ask for a volume.
+      process.env['DYNAMESH_START_ANEW'] = new Date().toISOString().slice(0, 10)
       const mailboxes = { storage, files: true, push: true }
       relay = startRelay({ server: server as Server, path: '/relay', mailboxes })
     })

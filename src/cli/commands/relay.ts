@@ -4,7 +4,7 @@
  * *album*). `src/relay/README.md` is its map.
  */
 import { once } from 'node:events'
-import { mustKeepMailboxes } from '../../platforms/nodejs/app-folder/volume.ts'
+import { mustKeepMailboxes } from '../../adapters/buckets/volume.ts'
 import {
   fileLimitDefaults,
   mailboxLimitDefaults,
@@ -255,7 +255,13 @@ export const relayCommand: Command = {
   run: async (invocation, terminal) => {
     await checkMetricsPort(invocation)
     const mailboxes = mailboxesOf(invocation, terminal)
-    if (mailboxes !== undefined) await mustKeepMailboxes(mailboxes.storage, terminal.environment)
+    // `startRelay` checks this too, but its error names options, and no flags.
+    if (mailboxes !== undefined)
+      await mustKeepMailboxes(
+        mailboxes.storage,
+        terminal.environment,
+        'pass --mailboxes s3://BUCKET or --no-mailboxes'
+      )
     const { startRelay } = await import('../../entry/relay.ts')
     const relay = await startRelay({
       ...addressOf(invocation, terminal),

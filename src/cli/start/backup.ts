@@ -7,7 +7,7 @@ import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { backupSettingsOf } from '../../app/server/backup/options.ts'
 import { createPeer } from '../../entry/nodejs.ts'
-import { mustBeOnVolume } from '../../platforms/nodejs/app-folder/volume.ts'
+import { mustBeOnVolume } from '../../adapters/buckets/volume.ts'
 import { restoreServer } from '../../platforms/nodejs/backup/restoring.ts'
 import {
   recordBackupGap,

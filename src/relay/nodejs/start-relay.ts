@@ -38,7 +38,8 @@ export interface Relay {
  * Starts a relay for any number of clusters. It introduces the peers of a cluster to each other,
  * and forwards their encrypted traffic where WebRTC fails. It has no secret, and stores nothing
  * unless it has `mailboxes`. Rejects with `ERR_OPTIONS`, `ERR_LISTEN`, or an error of the
- * mailboxes' storage, such as `ERR_IO`.
+ * mailboxes' storage, such as `ERR_IO`. With `NODE_ENV=production`, an empty folder of mailboxes in
+ * a container must be on a volume, or it rejects with `ERR_CONFIG`.
  *
  * @example const relay = await startRelay({ port: 4310, origins: ['https://lists.example'] })
  */

@@ -2,6 +2,7 @@
 import { mkdirSync, promises } from 'node:fs'
 import { syncBuiltinESMExports } from 'node:module'
 import { expect, onTestFinished, test, vi } from 'vitest'
+import { startRelay } from '../../../src/entry/relay.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
 import { runCommand } from '../../setup/processes/test-terminal.ts'
 import { readText } from '../../setup/project.ts'
@@ -42,6 +43,19 @@ test('a relay keeps no mailboxes there, unless its operator consents', async () 
   expect((await relay(`--mailboxes ${folder}`, { DYNAMESH_START_ANEW: today })).code).toBe(0)
   mkdirSync(`${folder}/earlier`)
   expect((await relay(`--mailboxes ${folder}`)).code).toBe(0)
+})
+
+test('nor does the relay of a program', async () => {
+  const mailboxes = `${await folderOnNoVolume()}/mailboxes`
+  onTestFinished(() => void vi.unstubAllEnvs())
+  vi.stubEnv('NODE_ENV', 'production')
+  await expect(startRelay({ port: 0, mailboxes })).rejects.toMatchObject({
+    code: 'ERR_CONFIG',
+    message: expect.stringMatching(/on no volume.*option mailboxes/) as string
+  })
+  await (await startRelay({ port: 0 })).stop()
+  vi.stubEnv('DYNAMESH_START_ANEW', today)
+  await (await startRelay({ port: 0, mailboxes })).stop()
 })
 
 test('a server stores no data there, also if it joins others', async () => {

@@ -51,7 +51,7 @@ import {
   type FolderSettings
 } from '../app-folder/folder.ts'
 import { appNames } from '../app-folder/layout.ts'
-import { mustBeOnVolume } from '../app-folder/volume.ts'
+import { mustBeOnVolume } from '../../../adapters/buckets/volume.ts'
 import { checkReturningMachine, startNewMachine } from './machines.ts'
 import { ReturningTabs } from './returning-tabs.ts'
 import { passWebSocket, requestForPeer } from './web-sockets.ts'

@@ -8,6 +8,7 @@ import type { Remedies } from '../../../adapters/buckets/remedies.ts'
 import { S3Bucket } from '../../../adapters/buckets/s3-bucket.ts'
 import { isUrl, s3LocationOf } from '../../../adapters/buckets/s3-location.ts'
 import { s3Objects } from '../../../adapters/buckets/s3-objects.ts'
+import { mustKeepMailboxes } from '../../../adapters/buckets/volume.ts'
 import { makePrivateFolder } from '../../../adapters/filesystem/make-folder.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Bucket } from '../../../store/support/bucket.ts'
@@ -26,7 +27,7 @@ const remedies: Remedies = {
   whenMissing: 'Or make the folder, which the members refill.'
 }
 
-/** Rejects with `ERR_OPTIONS` or `ERR_IO`. */
+/** Rejects with `ERR_OPTIONS`, `ERR_CONFIG` or `ERR_IO`. */
 export async function openBucket({ storage, s3Options }: MailboxSettings): Promise<Bucket> {
   if (!isUrl(storage)) return openFolder(resolve(storage))
   const reader = new OptionReader('the mailboxes of startRelay', s3Options, Object.keys(s3Options))
@@ -41,6 +42,7 @@ export async function openBucket({ storage, s3Options }: MailboxSettings): Promi
 }
 
 async function openFolder(folder: string): Promise<Bucket> {
+  await mustKeepMailboxes(folder, process.env, 'name an s3://BUCKET in the option mailboxes')
   await makePrivateFolder(folder).catch((cause: unknown) => {
     const message = `The folder ${folder} cannot be made: ${reasonOf(cause)}. Name one for the mailboxes that this user may write.`
     throw new StoreError('ERR_IO', message, { cause })

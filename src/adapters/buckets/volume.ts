@@ -5,9 +5,9 @@
  */
 import { readdir, statfs } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
-import { isUrl } from '../../../adapters/buckets/s3-location.ts'
-import { StoreError } from '../../../dynamo/core/errors.ts'
-import { anewAdvice, startsAnew } from '../../../store/support/start-anew.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
+import { anewAdvice, startsAnew } from '../../store/support/start-anew.ts'
+import { isUrl } from './s3-location.ts'
 
 /**
  * The numbers by which Linux names overlayfs and aufs. Containers have their root on those, and a
@@ -31,17 +31,17 @@ export async function mustBeOnVolume(
 
 /**
  * A relay without a volume would drop its mailboxes at each deploy, and with them every photo that
- * no phone has kept. `storage` is their folder or bucket.
+ * no phone has kept. `storage` is their folder or bucket, and `alternative` is the error's advice.
  */
 export async function mustKeepMailboxes(
   storage: string,
-  variables: Readonly<Record<string, string | undefined>>
+  variables: Readonly<Record<string, string | undefined>>,
+  alternative: string
 ): Promise<void> {
   if (isUrl(storage) || startsAnew(variables)) return
   const folder = resolve(storage)
   const names = await readdir(folder).catch(() => [])
-  if (names.length === 0)
-    await mustBeOnVolume(folder, variables, 'pass --mailboxes s3://BUCKET or --no-mailboxes')
+  if (names.length === 0) await mustBeOnVolume(folder, variables, alternative)
 }
 
 /** A folder that does not exist yet would be made on its parent's file system. */
