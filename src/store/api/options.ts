@@ -157,8 +157,8 @@ export interface PeerOptions {
    * device, a `put` without an explicit `w` succeeds on the local disk alone while other peers are
    * unreachable. The write is handed off to its owners later. A new folder with `join` is a script,
    * and so not durable, unless it names `listen`, `announce`, `zone`, `weight` or `replicas: 'all'`.
-   * A folder stays what its first run has made it. A group's folder is durable, but without one of
-   * these options its `stop()` delivers first, as a script's does.
+   * So is a new folder with a group's invite, unless it names one of the first four. A folder stays
+   * what its first run has made it.
    * @default true under Node.js, false in a browser, in a script and with storage 'memory'
    */
   readonly durable?: boolean | undefined

@@ -3,8 +3,10 @@
  * As a durable member it would own keys for ever, since no server is evicted for being away. So a
  * new folder that joins a ring is a device, unless the program describes a server.
  *
- * In a group, a nightly script and an always-on copy have the same options. Such a folder stays
- * durable, since the members may count on it. It only ends as a script does, by a last delivery.
+ * The same holds for a new folder in a group. If Ben's phone took Ada's import for a server, its
+ * `sent()` would wait for that import for ever. A folder that is stored as durable stays so, since
+ * it may be an always-on copy. But it may be an earlier release's script too, so it ends as a script
+ * does, by a last delivery.
  */
 import type { MemberRecord } from '../../../dynamo/core/members/member-record.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
@@ -28,8 +30,13 @@ export function withScriptDefaults(
 ): CheckedPeerOptions {
   const hasFolder = options.durable && typeof options.storage === 'string'
   if (!hasFolder) return options
-  if (isFullyReplicated(options))
-    return options.relays.length > 0 ? { ...options, isScript: true } : options
+  if (isFullyReplicated(options)) {
+    if (options.relays.length === 0) return options
+    // A cluster with an authority is no group, and its full replicas are its servers.
+    return last?.durable === true || options.authorities.length > 0
+      ? { ...options, isScript: true }
+      : { ...options, durable: false, weight: 1, isScript: true }
+  }
   const isDevice = last === undefined ? options.join.length > 0 : !last.durable
   return isDevice
     ? { ...options, durable: false, weight: 1, isStandby: true, isScript: true }

@@ -117,8 +117,8 @@ export class GroupHolders implements Holders {
 
   /**
    * False if a write is at its goal on this peer: on a peer that has no way to any other, and on a
-   * server outside a group. A script with a folder is a server too, but nobody in its group gets
-   * its writes once it has ended.
+   * server outside a group. A script of an earlier release is a server too, but nobody in its group
+   * gets its writes once it has ended.
    */
   get #sendsToOthers(): boolean {
     const { relays, join, lan } = this.#options

@@ -74,7 +74,7 @@ export function hasOnlyCopies(run: Dependencies): boolean {
   const { ringPeer, options } = run
   if (options.isReadOnly) return false
   if (isFullyReplicated(options)) {
-    // A group's script is durable, but unlike a server it is not there to hand its writes out later.
+    // A script of an earlier release is durable, but it is not there to hand its writes out later.
     const holders = holdersOf(run)
     return options.isScript ? !holders.areAllShared : holders.hasSelfAcknowledged
   }

@@ -80,3 +80,29 @@ test('in a group, stop rejects while the relay is down, and the next run deliver
   const ben = await unnamed({ ...invite, storage: 'memory', timeoutMs: 50_000 })
   expect((await ben.get('order')).texts).toEqual(['tea'])
 })
+
+async function newGroup() {
+  const relay = await startRelay({ port: 0, mailboxes: await temporaryFolder() })
+  onTestFinished(() => relay.stop())
+  return { ...createInvite({ relays: relay.url }), iceServers: [] }
+}
+
+test('a phone that has met a script of its group does not wait for it in sent()', async () => {
+  const invite = await newGroup()
+  const phone = await unnamed({ ...invite, storage: 'memory' })
+  const script = await unnamed({ ...invite, storage: await temporaryFolder() })
+  await until(phone, () => phone.group().snapshot().online.includes(script.peerId))
+  await script.stop()
+  await phone.put('order', null, 'tea')
+  await expect(phone.sent({ signal: AbortSignal.timeout(20_000) })).resolves.toBeUndefined()
+})
+
+test("a group's folder stays what its first run has made it", async () => {
+  const invite = await newGroup()
+  const [ofCopy, ofScript] = [await temporaryFolder(), await temporaryFolder()]
+  await (await unnamed({ ...invite, storage: ofScript })).stop()
+  // `dynamesh start` names `listen`, even if it opens no port.
+  await (await unnamed({ ...invite, storage: ofCopy, listen: [] })).stop()
+  expect(isDurable(await unnamed({ ...invite, storage: ofCopy }))).toBe(true)
+  expect(isDurable(await unnamed({ ...invite, storage: ofScript }))).toBe(false)
+})
