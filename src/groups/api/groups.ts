@@ -70,8 +70,15 @@ export interface GroupsOptions {
    * @default the groups that all apps without a name share
    */
   readonly name?: string | undefined
-  /** The only relays that the app uses, whatever a link names. @default those of each link, if the user agrees */
+  /** The only relays that the app writes to, whatever a link names. @default those of each link, if the user agrees */
   readonly relays?: string | readonly string[] | undefined
+  /**
+   * After a relay has left `relays`, a device that has synced there goes on reading it for 90 days,
+   * and copies its edits and files to the present relays. Name it here to end that at once, as when
+   * it has fallen into other hands. A file that only this relay has is then lost.
+   * @default none
+   */
+  readonly blockedRelays?: string | readonly string[] | undefined
   /** False keeps nothing at the relays, so `sync` has nothing to ask. @default true */
   readonly mailbox?: boolean | undefined
   /**

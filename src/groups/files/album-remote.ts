@@ -14,7 +14,8 @@ export interface AlbumRemoteDependencies {
   /** The group's album at each of its relays. */
   readonly albums: readonly Album[]
   /**
-   * The albums of earlier links. They keep a file until it has been copied to the current albums.
+   * The albums of earlier links, and those at relays that the app has dropped. They keep a file
+   * until it has been copied to the current albums.
    */
   readonly earlierAlbums: readonly Album[]
   readonly beforePart: UploadSteps['beforePart']

@@ -20,6 +20,7 @@ import type { Files, FileView, Uploads } from '../../files/types.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { ExportOptions, ImportOptions, ImportResult } from '../../store/api/device.ts'
 import type { GroupState } from '../../store/api/group.ts'
+import type { Invite } from '../../store/api/invite.ts'
 import { readOnlyError } from '../../store/engine/input/read-only.ts'
 import { fileName } from '../../relay-formats/album.ts'
 import { isReadOnly } from '../../store/peer/derived-invites.ts'
@@ -36,7 +37,7 @@ import { isSameRelay, missingEntries, missingFiles } from './switch-off.ts'
 /** What the files need of the link that their group is at. */
 export type FilesLink = Pick<
   SweeperDependencies,
-  'invite' | 'earlierLinks' | 'isFounder' | 'onTakenOver' | 'onCarried'
+  'invite' | 'earlierLinks' | 'droppedRelays' | 'isFounder' | 'onTakenOver' | 'onCarried'
 >
 
 export interface RunningFilesDependencies extends Pick<
@@ -48,8 +49,11 @@ export interface RunningFilesDependencies extends Pick<
   readonly fileBytesMax: number
   readonly cacheBytesMax: number
   readonly unsentFlag: UnsentFlag
-  /** Resolves when each mailbox has synced or failed, or after a time limit. */
-  readonly untilSettled: () => Promise<unknown>
+  /**
+   * Resolves when each mailbox has synced or failed, or after a time limit. Of the relays that the
+   * app has dropped, it waits only for `relay`.
+   */
+  readonly untilSettled: (relay: string) => Promise<unknown>
   /** Lists what the option `people` would lose if this relay were switched off. */
   readonly missingOfPeople: (relay: string) => Promise<readonly MissingPart[]>
 }
@@ -119,10 +123,12 @@ export class RunningFiles {
   }
 
   #albums(): AlbumRemoteDependencies {
-    const { invite, earlierLinks } = this.#link
+    const { invite, earlierLinks, droppedRelays = [] } = this.#link
+    const earlier = earlierLinks.map(link => link.invite)
+    const atDropped = [invite, ...earlier].map(link => ({ ...link, relays: droppedRelays }))
     return {
       albums: albumsOf(invite),
-      earlierAlbums: earlierLinks.flatMap(link => albumsOf(link.invite)),
+      earlierAlbums: [...earlier, ...atDropped].flatMap(albumsOf),
       beforePart: signal => this.#waitForEdits(signal),
       left: this.#leftLink.signal
     }
@@ -298,23 +304,28 @@ export class RunningFiles {
     const { signal } = this.#closed
     if (isReadOnly(this.#link.invite)) throw readOnlyError()
     await this.#open()
-    await untilSettled()
+    const { droppedRelays = [] } = this.#link
+    const isAsked = (each: string): boolean => typeof relay === 'string' && isSameRelay(each, relay)
+    const dropped = droppedRelays.filter(isAsked)
+    await untilSettled(dropped[0] ?? relay)
     const link = this.#link
-    const relays = [link, ...link.earlierLinks].flatMap(({ invite }) => invite.relays)
-    if (typeof relay !== 'string' || !relays.some(each => isSameRelay(each, relay)))
+    const relays = [link, ...link.earlierLinks]
+      .flatMap(({ invite }) => invite.relays)
+      .concat(droppedRelays)
+    if (!relays.some(isAsked))
       throw new StoreError(
         'ERR_OPTIONS',
         `checkSwitchOff takes one of the relays that this device knows for the group: ${[...new Set(relays)].join(', ')}.`
       )
-    this.#sweeper.carryFrom(each => isSameRelay(each, relay))
+    this.#sweeper.carryFrom(isAsked)
     await this.flush(signal)
     // An edit during the flush would otherwise count as missing entries.
-    await untilSettled()
+    await untilSettled(dropped[0] ?? relay)
     const missing = [
       ...missingEntries(peer, relay),
       ...(await missingFiles(
         { ...this.#dependencies, ...link },
-        this.#currentLink(),
+        this.#currentLink(dropped),
         relay,
         signal
       )),
@@ -326,14 +337,20 @@ export class RunningFiles {
 
   /**
    * Returns `#link` with `isPending` brought up to date. `#link` is a snapshot, and only the
-   * sweeper knows whether the takeover has ended since.
+   * sweeper knows whether the takeover has ended since. Each of its links also gets the `dropped`
+   * relays, whose albums are to be checked.
    */
-  #currentLink(): FilesLink {
+  #currentLink(dropped: readonly string[]): FilesLink {
+    const withDropped = (invite: Invite): Invite => ({
+      ...invite,
+      relays: [...invite.relays, ...dropped]
+    })
     const earlierLinks = this.#link.earlierLinks.map(link => ({
       ...link,
+      invite: withDropped(link.invite),
       isPending: link.isPending && this.#sweeper.isTakeoverPending
     }))
-    return { ...this.#link, earlierLinks }
+    return { ...this.#link, invite: withDropped(this.#link.invite), earlierLinks }
   }
 
   async #freeUnneeded(): Promise<void> {

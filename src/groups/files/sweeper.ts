@@ -9,6 +9,8 @@
  * the group gets a new link, whose albums are empty. A *takeover* is then pending until the new
  * albums have the needed files of the earlier ones.
  *
+ * A relay that the app has *dropped* gets no sweep, and is only a source of files.
+ *
  * A sweep runs only while this device has read the whole *mailbox*, the group's log of entries at a
  * relay. Otherwise the device could miss the entry that refers to a photo, and tell the relay that
  * the photo is not needed.
@@ -51,6 +53,7 @@ const notCarried = "Some of the group's files have not reached each of its relay
 export interface SweeperDependencies extends KeptFilesDependencies {
   readonly invite: Invite
   readonly earlierLinks: readonly EarlierLink[]
+  readonly droppedRelays?: readonly string[]
   /** Opens this device's own files: its upload queue and its cache. */
   readonly internals: () => Promise<FileInternals>
   /** Is called when the pending takeover has ended. */
@@ -106,6 +109,8 @@ export class Sweeper {
    * even after the takeover has ended.
    */
   #formerAlbums: readonly RelayAlbum[] = []
+  /** The dropped relays that the latest sweep has taken as sources. */
+  #droppedSources: readonly string[] = []
   /** Why the last sweep has left files at another link or relay. */
   #carryProblem: string | undefined
 
@@ -160,8 +165,27 @@ export class Sweeper {
    * user whose quota is full deletes entries, and must not wait long for the free space.
    */
   #pauseMs(hasRefusedFiles: boolean): number {
+    if (this.#readDroppedRelays().some(relay => !this.#droppedSources.includes(relay)))
+      return sweepEveryMs.whileRefused
     if (!this.#hasChanged) return sweepEveryMs.idle
     return hasRefusedFiles ? sweepEveryMs.whileRefused : sweepEveryMs.afterChange
+  }
+
+  /**
+   * Returns the dropped relays whose mailboxes this run has read. No other one is asked for files,
+   * since a relay that is silent for good would hold up each sweep.
+   */
+  #readDroppedRelays(): readonly string[] {
+    const { peer, droppedRelays = [] } = this.#dependencies
+    if (droppedRelays.length === 0 || peer.stopped().snapshot() !== undefined) return []
+    const { droppedMailboxes = [] } = peer.status()
+    return droppedRelays.filter(relay =>
+      droppedMailboxes.some(({ url, state }) => url === relay && state === 'synced')
+    )
+  }
+
+  #droppedAlbumsOf(invite: Invite): readonly RelayAlbum[] {
+    return relayAlbumsOf({ ...invite, relays: this.#droppedSources })
   }
 
   /**
@@ -204,6 +228,7 @@ export class Sweeper {
    */
   async #sweep(trustsNeeded: boolean, signal: AbortSignal): Promise<void> {
     const { invite, earlierLinks, internals, onTakenOver, onCarried } = this.#dependencies
+    this.#droppedSources = this.#readDroppedRelays()
     const results = await Promise.allSettled(
       relayAlbumsOf(invite).map(target => this.#sweepAlbum(target, trustsNeeded, signal))
     )
@@ -225,7 +250,7 @@ export class Sweeper {
     this.#carryProblem = problem === undefined ? undefined : `${notCarried} ${reasonOf(problem)}`
     if (carryError !== undefined) await onCarried([])
     if (carryError !== undefined || failures.length > 0) throw carryError ?? failures[0]
-    await onCarried(invite.relays)
+    await onCarried([...invite.relays, ...this.#droppedSources])
     if (!this.#isTakeoverPending || swept.length === 0) return
     // The takeover is complete. `isErased` marks an earlier link whose mailbox this device erases,
     // and the device now erases that link's albums too.
@@ -262,7 +287,7 @@ export class Sweeper {
     const needed = async (state: AlbumState): Promise<readonly string[]> => {
       const [others, earlier] = await Promise.all([
         askAlbums(atOtherRelays, signal),
-        askAlbums(pendingAlbums, signal)
+        askAlbums([...pendingAlbums, ...this.#droppedAlbumsOf(invite)], signal)
       ])
       sources = [...others.seen, ...earlier.seen]
       unreachableErrors = earlier.failures
@@ -274,13 +299,16 @@ export class Sweeper {
     // These are the ids of the earlier links' albums, from which the relay may take missing files.
     const from = earlierLinks.map(link => mailboxKeys(link.invite.secret, link.invite.cluster).id)
     const missing = await syncAlbum(target.album, { needed, from, wallMs: Date.now }, signal)
-    // An earlier link's relay that does not answer may be gone for good. That is an error only if
-    // it may have a needed file: some file is missing here, or the list of needed files is
-    // incomplete.
+    // An earlier link's relay, or a dropped one, that does not answer may be gone for good. That is
+    // an error only if it may have a needed file: some file is missing here, or the list of needed
+    // files is incomplete.
     const failures = missing.length > 0 || mayLackNames ? [...unreachableErrors] : []
     if (missing.length === 0) return failures
-    const former =
-      pendingAlbums.length > 0 ? [] : (await askAlbums(this.#formerAlbums, signal)).seen
+    const formerAlbums = [
+      ...(pendingAlbums.length > 0 ? [] : this.#formerAlbums),
+      ...earlierLinks.flatMap(link => this.#droppedAlbumsOf(link.invite))
+    ]
+    const former = (await askAlbums(formerAlbums, signal)).seen
     return this.#supply(target, missing, [...sources, ...former], failures, signal)
   }
 

@@ -28,10 +28,10 @@ const fetchedStates: ReadonlySet<MailboxState> = new Set(['synced', 'full', 'era
  * The entries are safe if this device has read the old mailbox, and has synced with another one.
  */
 export function missingEntries(peer: Peer, old: string): readonly MissingPart[] {
-  const { mailboxes = [] } = peer.status()
+  const { mailboxes = [], droppedMailboxes = [] } = peer.status()
   // The old mailbox may have entries that no other has, because a member whose app does not know
   // the new relay yet writes only there. So this device must have read all of the old mailbox.
-  const unread = mailboxes.find(
+  const unread = [...mailboxes, ...droppedMailboxes].find(
     ({ url, state }) => isSameRelay(url, old) && !fetchedStates.has(state)
   )
   if (unread !== undefined) {

@@ -48,11 +48,11 @@ export interface GroupBackup {
 /** Something that still depends on a relay. */
 export interface MissingPart {
   /**
-   * `'entries'`: no other relay has them yet, or the old relay is still in `relays` and cannot be
-   * read. `'files'`: some are only at the old relay, or a relay cannot be asked. `'keyring'`: no
-   * other relay has the keyring of this device's user. `'members'`: after `moveToRelays`, some have
-   * yet to fetch the new link from the old relay. `'invitations'`: open invitations name the old
-   * relay, so withdraw them and invite again.
+   * `'entries'`: no other relay has them yet, or the old relay cannot be read. `'files'`: some are
+   * only at the old relay, or a relay cannot be asked. `'keyring'`: no other relay has the keyring
+   * of this device's user. `'members'`: after `moveToRelays`, some have yet to fetch the new link
+   * from the old relay. `'invitations'`: open invitations name the old relay, so withdraw them and
+   * invite again.
    */
   readonly kind: 'entries' | 'files' | 'keyring' | 'members' | 'invitations'
   /** How many files, members or invitations, if that is known. */
@@ -95,7 +95,7 @@ export interface GroupFiles extends Pick<
    * relays at his next visit, and until then his saved device link needs the old relay. If copying
    * files fails, `groups.sync()` reports that, and tries again.
    *
-   * @throws StoreError `ERR_READ_ONLY` for a viewer, and `ERR_OPTIONS` for a relay that is not the group's, as after it has left the option `relays`
+   * @throws StoreError `ERR_READ_ONLY` for a viewer, and `ERR_OPTIONS` for a relay that is not the group's, as 90 days after it has left the option `relays`
    * @example const { isSafe, missing } = await groups.files.of(peer).checkSwitchOff('http://localhost:4310')
    */
   checkSwitchOff(relay: string): Promise<SwitchOffCheck>

@@ -113,6 +113,11 @@ export interface PeerStatus {
   readonly relays?: readonly RelayStatus[]
   /** With the option `mailbox`: the state of the mailbox at each relay. */
   readonly mailboxes?: readonly MailboxStatus[]
+  /**
+   * The mailboxes at the relays that an app has dropped from the option `relays` of `openGroups`.
+   * They are only read, so `'synced'` means that this device has their entries.
+   */
+  readonly droppedMailboxes?: readonly MailboxStatus[]
   /** Where the data is, and how many bytes it takes. */
   readonly storage: StorageStatus
   /**

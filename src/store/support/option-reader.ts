@@ -9,6 +9,7 @@ import { writeStep } from './write-step.ts'
 import { didYouMean } from '../../dynamo/core/text/did-you-mean.ts'
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 import { kindOf, reasonOf, utf8Bytes } from './text.ts'
+import { droppedRelays } from './dropped-relays.ts'
 import { checkLink, formerLinks } from './link-change.ts'
 import { omitsExpiry } from './named-expiry.ts'
 import { networkGate } from './network-gate.ts'
@@ -22,6 +23,7 @@ const privateOptions: readonly symbol[] = [
   resolutionOption,
   startsFrozen,
   networkGate,
+  droppedRelays,
   formerLinks,
   checkLink
 ]

@@ -446,6 +446,100 @@ test('an old relay that cannot be asked may not go, since it may have entries th
   expect(await missingWithout(ben, old.url)).toEqual(['entries undefined'])
 })
 
+/** Ben has synced at `old`, where Ada has then left a photo. His app now names only `next`. */
+async function afterReplacingRelay() {
+  const [old, next] = [await newRelay(), await newRelay()]
+  const { ada, invite } = await founder(old.url)
+  await send(ada, 'tea')
+  const ben = await device(invite, `?relay=${old.url}`)
+  expect(await sync(ben)).toEqual([])
+  await send(ada, 'cake')
+  const askedAtOld: string[] = []
+  const warnings: string[] = []
+  const deploy = async (query = '') => {
+    await ben.goto(`${site.url}?relay=${next.url}${query}`)
+    ben.on('request', request => {
+      if (request.url().startsWith(`${old.url}/`)) askedAtOld.push(request.method())
+    })
+    ben.on('console', line => line.type() === 'warning' && warnings.push(line.text()))
+  }
+  return { old, next, ada, ben, invite, askedAtOld, warnings, deploy }
+}
+
+test('edits and photos follow an app that replaces its relay, which gets nothing more', async () => {
+  const { old, next, ada, ben, invite, warnings, deploy } = await afterReplacingRelay()
+  await deploy()
+  await ben.route(isDownload, route => route.abort())
+  expect(await missingWithout(ben, old.url)).toEqual(['files 2'])
+  await ben.unroute(isDownload)
+  warnings.length = 0
+  expect(await sync(ben)).toEqual([])
+  expect((await groupOf(ben)).invite.relays).toEqual([next.url])
+  // Ada's page is still the old build.
+  await send(ada, 'jam')
+  expect(await sync(ben)).toEqual([])
+  await send(ben, 'milk')
+  expect(await albumAt(old.url, invite).names(never)).toHaveLength(3)
+  await using peer = await ada.evaluateHandle(() => filesTab.synced())
+  expect(await peer.evaluate(own => filesTab.photosOf(own).get('milk'))).not.toHaveProperty(
+    'value.path'
+  )
+  await peer.evaluate(own => own.stop())
+  expect(await missingWithout(ben, old.url)).toEqual([])
+  expect(warnings).toEqual([])
+  await old.stop()
+  const cy = await device(invite, `?relay=${next.url}`)
+  expect(await lookAt(cy, 'tea', 'cake', 'jam')).toEqual(['whole', 'whole', 'whole'])
+})
+
+test('a dropped relay that is silent holds nothing up, and is given up after 90 days', async () => {
+  const { old, next, ben, askedAtOld, warnings, deploy } = await afterReplacingRelay()
+  await old.stop()
+  await ben.route(`${old.url}/**`, () => undefined)
+  await deploy()
+  const statusAfterEdit = () =>
+    ben.evaluate(async () => {
+      await using peer = await filesTab.synced()
+      await filesTab.attach(peer, 'milk')
+      await peer.sent()
+      await filesTab.uploaded(peer)
+      const { mailboxes, droppedMailboxes } = peer.status()
+      return { mailboxes, dropped: droppedMailboxes?.map(({ url }) => url) }
+    })
+  expect(await statusAfterEdit()).toMatchObject({
+    mailboxes: [{ url: next.url, state: 'synced' }],
+    dropped: [old.url]
+  })
+  expect(await sync(ben)).toEqual([])
+  expect(warnings.filter(line => !line.startsWith('WebSocket'))).toEqual([])
+
+  await ben.clock.setSystemTime(Date.now() + 91 * 86_400_000)
+  await ben.reload()
+  askedAtOld.length = 0
+  await lookAt(ben)
+  expect(askedAtOld).toEqual([])
+})
+
+test('a dropped relay in blockedRelays is asked nothing', async () => {
+  const { old, ben, askedAtOld, deploy } = await afterReplacingRelay()
+  await deploy(`&blocked=${old.url}`)
+  expect(await sync(ben)).toEqual([])
+  expect(await lookAt(ben, 'tea')).toEqual(['ERR_NOT_FOUND'])
+  expect(askedAtOld).toEqual([])
+})
+
+test('a member learns of a new link that was announced only at the dropped relay', async () => {
+  const { old, ada, ben, deploy } = await afterReplacingRelay()
+  expect(await sync(ada)).toEqual([])
+  const { id } = await groupOf(ada)
+  const { invite } = await ada.evaluate(own => filesTab.groups.replaceLink(own), id)
+  await deploy()
+  expect(await sync(ben)).toEqual([])
+  expect((await groupOf(ben)).invite.cluster).toBe(invite.cluster)
+  await old.stop()
+  expect(await lookAt(ben, 'tea', 'cake')).toEqual(['whole', 'whole'])
+})
+
 test('a move to another relay says which photos and members are still at the old one', async () => {
   const [old, next] = [await newRelay(), await newRelay()]
   const { ada, invite } = await founder(old.url)

@@ -16,6 +16,7 @@ import {
 import { startRelay } from '../../../src/entry/relay.ts'
 import { newFolder } from '../../setup/folders.ts'
 import { startBrowser } from '../../setup/launch.ts'
+import { temporaryFolder } from '../../setup/peers.ts'
 import { long } from '../../setup/sample.ts'
 import { serveTabPage } from '../../setup/tab-page.ts'
 import { until } from '../../setup/until.ts'
@@ -211,28 +212,37 @@ test('an edit that a neighbour has sent to its own relay still goes to the relay
   expect((await sync(page)).started).toEqual([])
 })
 
-test('an app that replaces its relay at once is told of the old one', async () => {
+test('blockedRelays is refused if it would not block what it names', async () => {
+  const page = await newTab()
+  const openWith = (options: { relays?: string; blockedRelays: string }) =>
+    page.evaluate(given => void groupsTab.openGroups(given), options)
+  const { url } = relay
+  await expect(openWith({ relays: url, blockedRelays: 'old:4310' })).rejects.toThrow('takes URLs')
+  await expect(openWith({ relays: url, blockedRelays: url })).rejects.toThrow('other relays')
+  await expect(openWith({ blockedRelays: url })).rejects.toThrow('needs the option relays')
+})
+
+test('a sync starts no peer for a dropped relay whose mailbox has nothing new', async () => {
   const page = await newTab()
   const group = await create(page)
   await (await likeOffline(page, group)).evaluate(peer => peer.stop())
-  expect(await sync(page)).toEqual({ unsynced: [], started: [group.invite.cluster] })
-  const next = await startRelay({ port: 0, host: '127.0.0.1' })
+  await sync(page)
+  const next = await startRelay({ port: 0, mailboxes: await temporaryFolder() })
   onTestFinished(() => next.stop())
-  const warningsWith = (...urls: string[]) =>
-    page.evaluate(
-      async given => {
-        const lines: unknown[] = []
-        const warn = (text: string, fields: unknown) => {
-          if (text.startsWith('the option relays')) lines.push(fields)
-        }
-        const logger = { ...console, warn }
-        await (await groupsTab.openGroups({ relays: given.urls, logger }).open(given.id)).stop()
-        return lines
-      },
-      { id: group.id, urls }
-    )
-  expect(await warningsWith(next.url, relay.url)).toEqual([])
-  expect(await warningsWith(next.url)).toEqual([{ old: new URL(relay.url).host }])
+  const startedBySync = await page.evaluate(
+    async ({ relays, id }) => {
+      const groups = groupsTab.watchedGroups({ relays })
+      await groups.sync()
+      // The dropped relay has no mailbox at all for the new link.
+      await groups.replaceLink(id)
+      await groups.sync()
+      groupsTab.started.length = 0
+      await groups.sync()
+      return groupsTab.started
+    },
+    { relays: next.url, id: group.id }
+  )
+  expect(startedBySync).toEqual([])
 })
 
 test('a home screen leaves a group to a tab that answers, and takes it from a suspended one', async () => {

@@ -47,6 +47,7 @@ import { realEnvironment } from '../../../store/support/environment.ts'
 import type { Live } from '../../../store/support/live.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
 import { createInvite, replaceInvite } from '../../../platforms/invite.ts'
+import { checkBlockedRelays } from './dropped-relays.ts'
 import type { AttachableFeature, FeatureHooks } from './features.ts'
 import { deleteStrayDatabases, forgetData } from './forget-group.ts'
 import { GroupList } from './group-list.ts'
@@ -97,6 +98,7 @@ export class DeviceGroups implements InnerGroups {
     const names = [
       'name',
       'relays',
+      'blockedRelays',
       'mailbox',
       'invited',
       'iceServers',
@@ -116,6 +118,7 @@ export class DeviceGroups implements InnerGroups {
     } = options ?? {}
     const name = reader.text('name', '', nameLengthMax)
     this.#options = { ...peerOptions, mailbox: reader.boolean('mailbox', true) }
+    checkBlockedRelays(reader, this.#options)
     refuseFormerOptions(reader)
     for (const feature of featureNames) checkFeature(reader, feature, options)
     reader.finish()

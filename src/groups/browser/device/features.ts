@@ -62,8 +62,11 @@ export interface FeatureHooks {
   started(record: GroupRecord, peer: Peer): void
   /** Is called when that peer has followed its group to the link of `record`. */
   relinked(record: GroupRecord, peer: Peer): void
-  /** Tells `groups.sync()` whether the feature has work for which the group's peer must run. */
-  needsPeer(record: GroupRecord): Promise<boolean>
+  /**
+   * Tells `groups.sync()` whether the feature has work for which the group's peer must run.
+   * `droppedRelays` are those that the app no longer names, and that have just answered.
+   */
+  needsPeer(record: GroupRecord, droppedRelays: readonly string[]): Promise<boolean>
   /**
    * Is called by `groups.sync()` and `forget`, after the peer has sent what it can. It resolves
    * when the feature has sent what it can, or when the signal aborts. If work is left, the result

@@ -33,9 +33,11 @@ import {
 } from '../../../store/peer/left-links.ts'
 import { mergeStorage } from '../../../store/peer/move-group.ts'
 import { PublicPeer } from '../../../store/peer/peer.ts'
+import { droppedRelays, type DroppedRelaysOptions } from '../../../store/support/dropped-relays.ts'
 import { checkLink, type LinkChangeOptions } from '../../../store/support/link-change.ts'
 import { Mutex } from '../../../store/support/mutex.ts'
-import { reasonOf, urlOf } from '../../../store/support/text.ts'
+import { reasonOf } from '../../../store/support/text.ts'
+import { droppedRelaysOf, droppedUrlsOf } from './dropped-relays.ts'
 import type { FeatureHooks } from './features.ts'
 import type { GroupList } from './group-list.ts'
 import { hasSameLink, recordWithId, type GroupRecord, type GroupRecords } from './group-records.ts'
@@ -90,6 +92,11 @@ export class GroupPeers {
     return { ...invite, relays: [this.#options.relays ?? invite.relays].flat() }
   }
 
+  /** Returns the relays that the app has dropped, and that this device still reads. */
+  droppedRelaysOf(record: GroupRecord): readonly string[] {
+    return droppedUrlsOf(record, this.#options)
+  }
+
   /**
    * Starts the group's peer, and merges any second storage of the group into its storage. When the
    * group later gets a new link, the peer goes on under that link.
@@ -121,7 +128,6 @@ export class GroupPeers {
         const open = { peer, isForOneCall, linkChanges: new Mutex(), record }
         open.record = await this.#mergeStorages(record, peer)
         this.#track(open)
-        this.#warnOfLeftRelays(record)
         withPeople?.started(peer)
         for (const feature of this.#features) feature.started(open.record, peer)
         return peer
@@ -150,7 +156,8 @@ export class GroupPeers {
 
   /**
    * Stores which relays have all edits of this device. It never rejects: if the write fails, a
-   * relay that lacks an edit still gets the edit when the group is next opened.
+   * relay that lacks an edit still gets the edit when the group is next opened. The same write
+   * stores the relays that the app has dropped, which until then only `syncedRelays` has shown.
    */
   async saveSyncedRelays({ id }: GroupRecord, peer: Peer): Promise<void> {
     const syncedRelays = syncedRelaysOf(peer)
@@ -160,7 +167,7 @@ export class GroupPeers {
         const latest = recordWithId(records, id)
         return latest.syncedRelays?.join() === syncedRelays.join()
           ? latest
-          : { ...latest, syncedRelays }
+          : { ...latest, syncedRelays, droppedRelays: droppedRelaysOf(latest, this.#options) }
       })
       .catch(() => undefined)
   }
@@ -183,10 +190,11 @@ export class GroupPeers {
    */
   #optionsOf(record: GroupRecord, link: Invite, storageLink: Invite): PeerOptions {
     const storage = this.#records.storageOf(storageLink)
-    return { ...this.#options, ...this.inviteOf(link), storage, ...relabelOptions(record) }
+    const { blockedRelays: _ofGroups, ...options } = this.#options
+    return { ...options, ...this.inviteOf(link), storage, ...relabelOptions(record) }
   }
 
-  #peerOptionsOf(record: GroupRecord): PeerOptions & LinkChangeOptions {
+  #peerOptionsOf(record: GroupRecord): PeerOptions & LinkChangeOptions & DroppedRelaysOptions {
     // A peer with the option `invited` does not count the group as complete until it has the
     // founder's data. Without a founder it would wait in vain. The link tells whether there is one:
     // - A link with the field `roster` names an owner. Her device has made the link, and is the
@@ -198,6 +206,7 @@ export class GroupPeers {
       founder: record.isFounder,
       fromLink: true,
       invited: !record.isFounder && hasFounder,
+      [droppedRelays]: this.droppedRelaysOf(record),
       // The peer calls this when it finds another tab at a different link. It makes all tabs read
       // the record again.
       [checkLink]: async () => {
@@ -205,22 +214,6 @@ export class GroupPeers {
         await this.#checkLinks(open => open.record.id === record.id)
       }
     }
-  }
-
-  /**
-   * Tells the app's author that she has replaced all relays at once, so that nobody fetches what
-   * only the old ones have. This device does not go on reading them by itself: she may have dropped
-   * a relay because it has fallen into other hands.
-   */
-  #warnOfLeftRelays({ syncedRelays = [] }: GroupRecord): void {
-    const { relays, logger = consoleLogger } = this.#options
-    if (relays === undefined || syncedRelays.length === 0) return
-    const named = new Set([relays].flat().map(relay => urlOf(relay)?.host))
-    if (syncedRelays.some(relay => named.has(urlOf(relay)?.host))) return
-    logger.warn(
-      'the option relays lacks the relay that has this group: name the old one beside the new one until its edits and photos have moved',
-      { old: syncedRelays.map(relay => urlOf(relay)?.host).join(' ') }
-    )
   }
 
   /** Runs `work` under a Web Lock, so that only one tab at a time merges a group's storages. */

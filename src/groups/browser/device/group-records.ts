@@ -16,6 +16,7 @@ import type { Membership } from '../../people/records/host.ts'
 import type { LeftStorage } from '../../../store/peer/left-links.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { EarlierLink } from '../../files/earlier-links.ts'
+import type { DroppedRelay } from './dropped-relays.ts'
 import { withDatabase, writing } from './record-database.ts'
 import type { StoredEdit } from '../../people/formats/edits-file.ts'
 import { groupFrom, storedGroupOf, type StoredGroup } from '../../people/records/stored-form.ts'
@@ -36,6 +37,8 @@ export interface GroupRecord {
    * whether *some* mailbox has them. The field is missing until a sync has stored it.
    */
   readonly syncedRelays?: readonly string[]
+  /** Read this field through `dropped-relays.ts`. */
+  readonly droppedRelays?: readonly DroppedRelay[]
   /** Only the option `people` reads and writes this field. */
   readonly membership?: Membership
   /**

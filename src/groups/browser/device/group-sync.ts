@@ -15,7 +15,7 @@ import type { FeatureHooks } from './features.ts'
 import type { GroupList } from './group-list.ts'
 import type { GroupPeers, Hooks } from './group-peers.ts'
 import type { GroupRecord, GroupRecords } from './group-records.ts'
-import { checkMailboxes } from './mailbox-check.ts'
+import { checkDroppedMailboxes, checkMailboxes } from './mailbox-check.ts'
 import { isLocked, isRunning } from './other-tabs.ts'
 import type { PeopleHooks } from './people-hooks.ts'
 import { untilSettled } from './settled-peer.ts'
@@ -79,25 +79,30 @@ export class GroupSync {
     // The list gets the stored progress, since a tab that was killed has not reported its last
     // edit.
     await this.#list.changed({ cluster: invite.cluster, progress })
-    if (await this.#people?.needsPeer(record.id))
-      return this.#peerRuns.run(() => this.#runPeer(record.id))
+    const dropped = await checkDroppedMailboxes(invite, rows, this.#peers.droppedRelaysOf(record))
+    const runPeer = (): Promise<string | undefined> =>
+      this.#peerRuns.run(() => this.#runPeer(record.id, dropped.answering))
+    if ((await this.#people?.needsPeer(record.id)) || dropped.hasNews) return runPeer()
     // `syncedRelays` are the relays that have all of this device's edits. While an edit is unsent,
     // there are none.
     const syncedRelays = progress.isInMailbox ? (record.syncedRelays ?? invite.relays) : []
     const mailboxes = await checkMailboxes(invite, rows, syncedRelays)
-    const hasWork = mailboxes !== 'erased' && (await this.#hasFeatureWork(record))
+    const hasWork =
+      mailboxes !== 'erased' && (await this.#hasFeatureWork(record, dropped.answering))
     // `storagesToMerge` are the group's storages from other links, which have yet to be merged.
     const needsPeer = mailboxes === 'different' || storagesToMerge(record).length > 0 || hasWork
-    if (needsPeer) return this.#peerRuns.run(() => this.#runPeer(record.id))
+    if (needsPeer) return runPeer()
     return mailboxes === 'erased' ? problems.erased : undefined
   }
 
-  async #hasFeatureWork(record: GroupRecord): Promise<boolean> {
-    const needs = await Promise.all(this.#features.map(feature => feature.needsPeer(record)))
+  async #hasFeatureWork(record: GroupRecord, droppedRelays: readonly string[]): Promise<boolean> {
+    const needs = await Promise.all(
+      this.#features.map(feature => feature.needsPeer(record, droppedRelays))
+    )
     return needs.includes(true)
   }
 
-  async #runPeer(id: string): Promise<string | undefined> {
+  async #runPeer(id: string, droppedRelays: readonly string[]): Promise<string | undefined> {
     // Ada may just be opening the link that replaces this group's. Her offline edits must then not
     // go to the old link, which a removed person can read.
     if (await isLocked(this.#records.joiningLock)) return problems.joining
@@ -105,7 +110,7 @@ export class GroupSync {
     if (record === undefined || (await isRunning(databaseOf(this.#records, record))))
       return undefined
     return this.#peers.during(record, async peer => {
-      await untilSettled(peer, peerRunMsMax)
+      await untilSettled(peer, peerRunMsMax, droppedRelays)
       await this.#peers.saveSyncedRelays(record, peer)
       // Only received changes count as news. A changed mailbox may hold just a compaction, or an
       // edit that this device has seen.

@@ -20,6 +20,8 @@ import {
 import type { StoredRows } from '../../../store/sync/local/stored-view.ts'
 
 const answerMsMax = 15_000
+/** A dropped relay may be silent for good, and would then delay each `groups.sync()`. */
+const droppedAnswerMsMax = 3000
 
 /**
  * `'different'` means that the peer must run, and `'same'` that it need not. `'erased'` means that
@@ -38,18 +40,12 @@ export async function checkMailboxes(
 ): Promise<MailboxCheck> {
   const { id, signingKey } = mailboxKeys(secret, cluster)
   const check = async (relay: string): Promise<MailboxCheck> => {
-    // A checkpoint is a cache. If it cannot be read, the peer runs and repairs it.
-    const [row] = await rows.read([metaKey(checkpointName(relay, id))]).catch(() => [])
-    const { names, summary } = checkpointRow.decode(row) ?? noCheckpoint
-    const mailbox = httpMailbox(relay, id, systemClock())
-    const listing = await mailbox.list(listingDigest(names), AbortSignal.timeout(answerMsMax))
-    // The request had the digest of the checkpoint's segments. The relay answers with its listing
-    // only if it has other segments than those.
-    if (listing !== undefined) return 'different'
-    if (summary?.isErased === true) return 'erased'
+    const { hasNews, isErased, isKnown } = await compare(relay, id, rows, answerMsMax)
+    if (hasNews) return 'different'
+    if (isErased) return 'erased'
     // An empty mailbox that this device has never visited is at a new relay, and needs filling.
     // Only a device that has data and may write can fill it. A viewer has no `signingKey`.
-    const needsFilling = row === undefined && signingKey !== undefined && (await hasData(rows))
+    const needsFilling = !isKnown && signingKey !== undefined && (await hasData(rows))
     return syncedRelays.includes(relay) && !needsFilling ? 'same' : 'different'
   }
   const checks = relays.map(check)
@@ -60,6 +56,42 @@ export async function checkMailboxes(
   // relay says otherwise. If no relay has answered, all checks have rejected, and `race` throws one
   // of their errors.
   return ranked.find(answer => answers.includes(answer)) ?? Promise.race(checks)
+}
+
+/**
+ * Checks the relays that the app has dropped (`dropped-relays.ts`), and never rejects. `hasNews` is
+ * true if one of those that are `answering` has segments which this device has not read.
+ */
+export async function checkDroppedMailboxes(
+  { secret, cluster }: Invite,
+  rows: StoredRows,
+  relays: readonly string[]
+): Promise<{ readonly answering: readonly string[]; readonly hasNews: boolean }> {
+  if (relays.length === 0) return { answering: [], hasNews: false }
+  const { id } = mailboxKeys(secret, cluster)
+  const answers = await Promise.all(
+    relays.map(relay => compare(relay, id, rows, droppedAnswerMsMax).catch(() => undefined))
+  )
+  const answering = relays.filter((_, index) => answers[index] !== undefined)
+  return { answering, hasNews: answers.some(answer => answer?.hasNews) }
+}
+
+/** Compares one relay's listing with the checkpoint. `isKnown` is false if there is none. */
+async function compare(
+  relay: string,
+  id: string,
+  rows: StoredRows,
+  timeoutMs: number
+): Promise<Record<'hasNews' | 'isErased' | 'isKnown', boolean>> {
+  // A checkpoint is a cache. If it cannot be read, the peer runs and repairs it.
+  const [row] = await rows.read([metaKey(checkpointName(relay, id))]).catch(() => [])
+  const { names, summary } = checkpointRow.decode(row) ?? noCheckpoint
+  const mailbox = httpMailbox(relay, id, systemClock())
+  // The request has the digest of the checkpoint's segments. The relay answers with its listing
+  // only if it has other segments than those.
+  const listing = await mailbox.list(listingDigest(names), AbortSignal.timeout(timeoutMs))
+  const isErased = summary?.isErased === true
+  return { hasNews: listing !== undefined, isErased, isKnown: row !== undefined }
 }
 
 async function hasData(rows: StoredRows): Promise<boolean> {

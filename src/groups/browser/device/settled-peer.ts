@@ -14,25 +14,40 @@ import { pause } from '../../../store/support/pause.ts'
  */
 const pollMs = 50
 
-/** Resolves when no mailbox has more to do, when the peer stops, or after `timeoutMs`. */
-export async function untilSettled(peer: Peer, timeoutMs: number): Promise<void> {
+/**
+ * Resolves when no mailbox has more to do, when the peer stops, or after `timeoutMs`. A relay that
+ * the app has dropped may be silent for good, so it is waited for only if it is in `droppedRelays`.
+ */
+export async function untilSettled(
+  peer: Peer,
+  timeoutMs: number,
+  droppedRelays: readonly string[] = []
+): Promise<void> {
   const signal = AbortSignal.timeout(timeoutMs)
-  while (!signal.aborted && peer.stopped().snapshot() === undefined && !isSettled(peer))
+  while (
+    !signal.aborted &&
+    peer.stopped().snapshot() === undefined &&
+    !isSettled(peer, droppedRelays)
+  )
     await pause(realEnvironment, pollMs, signal)
 }
 
-function isSettled(peer: Peer): boolean {
+function isSettled(peer: Peer, droppedRelays: readonly string[]): boolean {
   // `isKnown` is false until the peer has first reported its state. `isShared` says that this
   // device's edits have reached another member or a mailbox, and `isInMailbox` that they have
   // reached a mailbox.
   const { isKnown, mailbox, isInMailbox, isShared } = peer.group().snapshot()
-  const { mailboxes } = peer.status()
+  const { mailboxes, droppedMailboxes = [] } = peer.status()
   if (!isKnown) return false
   // Without mailboxes, only another member can take the edits, and a member may still connect.
   if (mailboxes === undefined) return isShared
   // The group's state and `status()` can lag behind each other, so both must be at rest.
   const states = new Set([mailbox, ...mailboxes.map(({ state }) => state)])
   if (states.has('checking') || states.has('syncing')) return false
+  if (
+    droppedMailboxes.some(({ url, state }) => state === 'checking' && droppedRelays.includes(url))
+  )
+    return false
   // If no mailbox works, waiting does not help. If one does, it must have this device's edits.
   return !states.has('synced') || (mailbox === 'synced' && isInMailbox === true)
 }

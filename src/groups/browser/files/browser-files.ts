@@ -30,6 +30,7 @@ import { moveFiles } from '../../files/move-files.ts'
 import { RunningFiles, type FilesLink, type UnsentFlag } from '../../files/running-files.ts'
 import type { GroupFilesCalls, GroupFilesOptions } from '../../files/types.ts'
 import { deleteMemory, memoryIn } from './browser-file-memory.ts'
+import { droppedUrlsOf } from '../device/dropped-relays.ts'
 import type { AttachableFeature, FeatureDependencies, FeatureHooks } from '../device/features.ts'
 import type { FilesOfEdits } from '../device/people-hooks.ts'
 import { untilSettled } from '../device/settled-peer.ts'
@@ -206,7 +207,7 @@ class BrowserFiles implements FeatureHooks {
         openDevice: openBrowserDevice,
         storage: this.#storageOf(storageLinkOf(record)),
         changeMemory: memoryIn(this.#memoryOf(storageLinkOf(record))),
-        untilSettled: () => untilSettled(peer, settleMsMax),
+        untilSettled: relay => untilSettled(peer, settleMsMax, [relay]),
         missingOfPeople: async relay =>
           (await people?.missingWithout(record.id, peer, relay)) ?? [],
         unsentFlag: this.#unsentFlag(record),
@@ -223,13 +224,14 @@ class BrowserFiles implements FeatureHooks {
   }
 
   #linkOf(record: GroupRecord): FilesLink {
-    const { inviteOf } = this.#dependencies
+    const { inviteOf, options } = this.#dependencies
     return {
       invite: inviteOf(record.invite),
       earlierLinks: (record.earlierLinks ?? []).map(link => ({
         ...link,
         invite: inviteOf(link.invite)
       })),
+      droppedRelays: droppedUrlsOf(record, options),
       // The group's founder has seen each entry since the group began. So her garbage collection
       // may release a file without a reference, where another device keeps the file in case its
       // entry is still on the way. `record.isFounder` is also true for a device that has only made
@@ -264,10 +266,10 @@ class BrowserFiles implements FeatureHooks {
    * True if the files have work that needs the group's peer to run: files to carry between relays,
    * unsent files, or an earlier link's album to take over.
    */
-  async needsPeer(record: GroupRecord): Promise<boolean> {
+  async needsPeer(record: GroupRecord, droppedRelays: readonly string[]): Promise<boolean> {
     const { invite, hasUnsentFiles, earlierLinks = [], carriedRelays = [] } = record
     if (isReadOnly(invite)) return false
-    const { relays } = this.#dependencies.inviteOf(invite)
+    const relays = [...this.#dependencies.inviteOf(invite).relays, ...droppedRelays]
     const mustCarry = relays.length > 1 && relays.some(relay => !carriedRelays.includes(relay))
     if (mustCarry) return true
     return hasUnsentFiles === true || earlierLinks.some(({ isPending }) => isPending)

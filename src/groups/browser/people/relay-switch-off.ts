@@ -31,7 +31,9 @@ export async function partsOnlyAtRelay(
   if (!(await hasKeyringsElsewhere(host, isOld)))
     missing.push({ kind: 'keyring', message: "No other relay has this user's keyring yet." })
 
-  const hasGroupLeftRelay = !(host.relays ?? group.invite.relays).some(isOld)
+  // If the app has the option `relays`, that option overrides the relays in any link.
+  const doLinksNameRelays = host.relays === undefined
+  const hasGroupLeftRelay = doLinksNameRelays && !group.invite.relays.some(isOld)
   const absentCount = hasGroupLeftRelay ? await countAbsentMembers(group, peer) : 0
   if (absentCount > 0)
     missing.push({
@@ -43,8 +45,6 @@ export async function partsOnlyAtRelay(
   const invitations = invitationEntriesIn(rosterOf(group)).filter(
     each => isOpen(each) && isOld(each.relay)
   )
-  // If the app has the option `relays`, that option overrides the relay in an invitation's link.
-  const doLinksNameRelays = host.relays === undefined
   if (doLinksNameRelays && invitations.length > 0)
     missing.push({
       kind: 'invitations',

@@ -41,7 +41,7 @@ import { parsed, type Check } from '../../../dynamo/core/json-shapes.ts'
 /** A caller gives up after losing this many races in a row, which points to a faulty relay. */
 export const attemptsMax = 8
 /** How long a caller waits for a slow relay, once another relay has answered. */
-const stragglerMsMax = 2000
+export const stragglerMsMax = 2000
 /**
  * A register that is written by `append` keeps its earlier segments as a *log*. Each device stores
  * a copy of that log, so that it can refill a relay that has lost its data (`restore`). The copies

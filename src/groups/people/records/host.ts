@@ -39,6 +39,8 @@ export interface PeopleHost {
   readonly environment: Environment
   /** The only relays that the app uses. If this is `undefined`, each link names its own relays. */
   readonly relays: readonly string[] | undefined
+  /** The relays that have left `relays` since this device last synced the group. @default none */
+  readonly newlyDroppedRelays?: (group: KnownGroup) => readonly string[]
   readonly groups: Stored<readonly KnownGroup[]>
   readonly person: Stored<OwnPerson>
   /** Verifies the signature of a segment. @default the check in plain JavaScript */

@@ -35,6 +35,7 @@
  *   has never seen it, then signs another.
  */
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
+import { atMost } from '../../../store/support/wait.ts'
 import {
   groupWithId,
   idsIn,
@@ -52,7 +53,7 @@ import type { Forward, KnownGroup, LinkState, PeopleHost } from '../records/host
 import { isOpenIn } from '../formats/invitation-list.ts'
 import { afterRoster } from '../records/lockout-keys.ts'
 import type { KeyPair } from '../keys/person-key.ts'
-import { attemptsMax, busyError, fromAnyRelay } from '../formats/register.ts'
+import { attemptsMax, busyError, fromAnyRelay, stragglerMsMax } from '../formats/register.ts'
 import { withAmendments, withEntries } from '../formats/roster-amendment.ts'
 import { latestAfter, newestRoster } from './roster-chain.ts'
 import {
@@ -92,6 +93,7 @@ export async function checkRoster(host: PeopleHost, id: string): Promise<RosterC
     const { roster: signer, relays, cluster } = group.invite
     if (signer === undefined) return { group, readings: [] }
     const { seen } = membershipOf(group).link
+    const atDroppedRelays = newerAtDroppedRelays(host, group, signer)
     const found = await fromAnyRelay(
       host.environment,
       rosterRegisters(host, group, { signer, relays }).map(async register => ({
@@ -100,12 +102,35 @@ export async function checkRoster(host: PeopleHost, id: string): Promise<RosterC
       }))
     )
     const restored = await restoreLog(host, group, signer, found)
-    const readings = await followOrRepair(host, group, signer, restored)
+    const readings = await followOrRepair(host, group, signer, [
+      ...restored,
+      ...(await atDroppedRelays)
+    ])
     group = await groupWithId(host, id)
     if (membershipOf(group).link.isAwaited) group = await followAsGuest(host, group)
     if (readings !== undefined && group.invite.cluster === cluster) return { group, readings }
   }
   throw busyError()
+}
+
+/**
+ * Ada has removed Cy, and the app has then replaced its relay. If Ben visits before Ada does, only
+ * the dropped relay has that roster. So until his first sync at the new relay, his device asks the
+ * dropped one too. Resolves to the readings that announce a newer link, and never rejects.
+ */
+async function newerAtDroppedRelays(
+  host: PeopleHost,
+  group: KnownGroup,
+  signer: string
+): Promise<readonly RosterReading[]> {
+  const relays = host.newlyDroppedRelays?.(group) ?? []
+  const read = async (register: RosterReading['register']): Promise<readonly RosterReading[]> => {
+    const reading = await atMost(host.environment, stragglerMsMax, register.read([]))
+    const isNewer = reading?.document && latestAfter(linkIdOf(group.invite), [reading.document])
+    return isNewer ? [{ register, ...reading }] : []
+  }
+  const registers = rosterRegisters({ ...host, relays }, group, { signer, relays })
+  return (await Promise.all(registers.map(register => read(register).catch(() => [])))).flat()
 }
 
 /**

@@ -30,6 +30,7 @@ import { proxiesOption } from '../../support/proxies-option.ts'
 import { isReadOnlySecret, readOnlyError } from './read-only.ts'
 import { relaysOption } from './relays.ts'
 import type { TicketSource } from '../../api/access.ts'
+import { droppedRelays, type DroppedRelaysOptions } from '../../support/dropped-relays.ts'
 import { formerLinks, type FormerLink, type LinkChangeOptions } from '../../support/link-change.ts'
 import { networkGate, type GatedOptions, type NetworkGate } from '../../support/network-gate.ts'
 import { consoleLogger } from '../../support/console-logger.ts'
@@ -60,6 +61,7 @@ export interface CheckedPeerOptions {
   readonly gate: NetworkGate | undefined
   /** Only for a storage that a group has kept from an earlier link. */
   readonly formerLinks: readonly FormerLink[] | undefined
+  readonly droppedRelays: readonly string[] | undefined
   /** While one secret replaces another, the first is the new one. */
   readonly secrets: readonly string[]
   /** True for a *viewer*, whose secret is that of a read-only link. */
@@ -191,6 +193,7 @@ export function checkPeerOptions(
     firstCluster: reader.text('firstCluster', '', nameBytesMax),
     gate: (options as GatedOptions | undefined)?.[networkGate],
     formerLinks: (options as LinkChangeOptions | undefined)?.[formerLinks],
+    droppedRelays: (options as DroppedRelaysOptions | undefined)?.[droppedRelays],
     secrets,
     isReadOnly,
     ...authority,

@@ -11,11 +11,14 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { ContextSeal } from '../../../dynamo/core/versions/context-seal.ts'
 import type { RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'
 import type { MailboxState, MailboxStatus } from '../../api/mailbox.ts'
+import type { PeerStatus } from '../../api/status.ts'
 import type { MemberRun } from '../../engine/driver/run.ts'
 import { within } from '../../support/wait.ts'
 import { portableCipher, type MailboxCipher } from '../format/cipher.ts'
 import { mailboxKeys, type MailboxKeys } from '../format/keys.ts'
 import { checkpointName } from './checkpoint.ts'
+import { DroppedMailbox } from './dropped-mailbox.ts'
+import type { Exchange } from './exchange.ts'
 import { firstVisitSeal, type Handover } from './handover.ts'
 import { KnownMailbox } from './known-mailbox.ts'
 import { LocalEntries } from './local-entries.ts'
@@ -48,6 +51,8 @@ export interface MailboxPlatform {
 export class Mailboxes {
   readonly #run: MemberRun
   readonly #syncs: readonly MailboxSync[]
+  /** The mailboxes at relays that the app has dropped. They count for no state of the group. */
+  readonly #dropped: readonly DroppedMailbox[]
   readonly #stopped = new AbortController()
   /** Aborts when the network is cut or the peer stops. A restored network gets a new one. */
   #connection = new AbortController()
@@ -55,7 +60,7 @@ export class Mailboxes {
   constructor(run: MemberRun, platform: MailboxPlatform, handover?: Handover) {
     const { connect, cipherOf = portableCipher, isHidden = () => false } = platform
     this.#run = run
-    const { secrets, cluster, relays } = run.options
+    const { secrets, cluster, relays, droppedRelays = [] } = run.options
     const keys = mailboxKeys(secrets[0] as string, cluster)
     const cipher = cipherOf(keys)
     const local = new LocalEntries(run)
@@ -68,20 +73,25 @@ export class Mailboxes {
       run.driver.step(() => {
         if (this.state !== 'synced') run.ringPeer.unshared.setAllInMailbox(false)
       })
-    this.#syncs = [...new Set(relays)].map((relay, index) => {
+    const exchangeWith = (relay: string): Exchange => {
       const known = new KnownMailbox(run, relay, keys.id)
       const client = new MailboxClient({
         id: keys.id,
         clock: run.clock,
         remote: connect(relay, keys.id),
-        handover: index === 0 ? handover : undefined,
+        handover: relay === relays[0] ? handover : undefined,
         signal,
         isHidden
       })
       const partial = new PartialSegments(run, client, checkpointName(relay, keys.id))
-      const exchange = { run, keys, cipher, local, known, signal, client, partial }
-      return new MailboxSync(relay, exchange, { changed, lostEntries })
-    })
+      return { run, keys, cipher, local, known, signal, client, partial }
+    }
+    this.#syncs = [...new Set(relays)].map(
+      relay => new MailboxSync(relay, exchangeWith(relay), { changed, lostEntries })
+    )
+    this.#dropped = droppedRelays.map(
+      relay => new DroppedMailbox(relay, exchangeWith(relay), changed)
+    )
     local.observe(ref => {
       for (const sync of this.#syncs) sync.replicaChanged(ref)
     })
@@ -95,7 +105,7 @@ export class Mailboxes {
     )
     // On a first visit, only the relay whose rows the page shows starts now. `storeShown` starts
     // the others.
-    for (const sync of handover?.shownNames ? this.#syncs.slice(0, 1) : this.#syncs) sync.resume()
+    for (const sync of handover?.shownNames ? this.#syncs.slice(0, 1) : this.#all) sync.resume()
   }
 
   /**
@@ -147,6 +157,11 @@ export class Mailboxes {
     return this.#syncs.filter(({ isUnused }) => !isUnused).map(({ status }) => status)
   }
 
+  get droppedStatus(): Pick<PeerStatus, 'droppedMailboxes'> {
+    const droppedMailboxes = this.#dropped.map(({ status }) => status)
+    return droppedMailboxes.length === 0 ? {} : { droppedMailboxes }
+  }
+
   /** True while entries arrive, or while no mailbox is synced and one is asked for its news. */
   get isReceiving(): boolean {
     const mayLackNews = this.state !== 'synced'
@@ -179,7 +194,7 @@ export class Mailboxes {
       advanced?.()
       return this.#syncs[0]?.state !== 'checking'
     }, storeShownMsMax)
-    for (const sync of this.#syncs) sync.resume()
+    for (const sync of this.#all) sync.resume()
   }
 
   /** For a peer that stops: gives its last edits some time to reach a mailbox that works. */
@@ -203,7 +218,7 @@ export class Mailboxes {
     if (isCut) return this.#disconnect('The network is cut by cutNetwork().')
     if (this.#stopped.signal.aborted || !this.#connection.signal.aborted) return
     this.#connection = new AbortController()
-    for (const sync of this.#syncs) sync.resume()
+    for (const sync of this.#all) sync.resume()
   }
 
   stop(): void {
@@ -211,8 +226,13 @@ export class Mailboxes {
     this.#disconnect('The peer has stopped.')
   }
 
+  get #all(): readonly (MailboxSync | DroppedMailbox)[] {
+    return [...this.#syncs, ...this.#dropped]
+  }
+
   #recheck(): void {
     for (const sync of this.#syncs) sync.recheck()
+    for (const mailbox of this.#dropped) mailbox.resume()
   }
 
   #flush(): void {
@@ -221,7 +241,7 @@ export class Mailboxes {
 
   #disconnect(problem: string): void {
     this.#connection.abort(new StoreError('ERR_MAILBOX', problem))
-    for (const sync of this.#syncs) sync.suspend(problem)
+    for (const sync of this.#all) sync.suspend(problem)
   }
 
   /**

@@ -237,7 +237,7 @@ export class Lifecycle {
       networkCut: this.#isCut
     })
     return this.mailboxes?.areUnused === false
-      ? { ...status, mailboxes: this.mailboxes.statuses }
+      ? { ...status, mailboxes: this.mailboxes.statuses, ...this.mailboxes.droppedStatus }
       : status
   }
 

@@ -48,6 +48,7 @@ export function lastRunRow(
           problem: undefined
         }))
       }),
+      ...(running.status.droppedMailboxes && { droppedMailboxes: [] }),
       networkCut: false
     },
     members: running.members.map(member =>

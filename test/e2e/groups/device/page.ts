@@ -1,20 +1,25 @@
 /** A page that gives a test `dynamesh/groups`, and counts the peers that it starts. */
 import { counter, createPeer, type Peer } from '../../../../src/entry/browser-split.ts'
 import { DeviceGroups } from '../../../../src/groups/browser/device/device-groups.ts'
-import { openGroups, type Groups } from '../../../../src/entry/groups.ts'
+import { openGroups, type Groups, type GroupsOptions } from '../../../../src/entry/groups.ts'
 
 const started: string[] = []
-const groups: Groups = new DeviceGroups(options => {
-  started.push(options.cluster)
-  return options.cluster === tab.hangingCluster ? new Promise(() => undefined) : createPeer(options)
-}, {})
+const watchedGroups = (given: GroupsOptions): Groups =>
+  new DeviceGroups(options => {
+    started.push(options.cluster)
+    return options.cluster === tab.hangingCluster
+      ? new Promise(() => undefined)
+      : createPeer(options)
+  }, given)
+const groups = watchedGroups({})
 const likesOf = (peer: Peer) => peer.collection('likes', { of: counter() })
 
 const tab = {
   groups,
   createPeer,
   openGroups,
-  /** The clusters of the peers that `groups` has started. */
+  watchedGroups,
+  /** The clusters of the peers that `groups` and `watchedGroups` have started. */
   started,
   /** A peer of this cluster never starts, so that a test can kill the tab at that point. */
   hangingCluster: '',

@@ -46,6 +46,7 @@ const groups = openGroups({
   people,
   files: groupFiles({ needed }),
   ...((query.has('hasHistory') ? { history } : {}) as { history: typeof history }),
+  ...(query.has('blocked') && { blockedRelays: query.getAll('blocked') }),
   ...(query.has('relay') && { relays: query.getAll('relay') })
 })
 
