@@ -1,8 +1,9 @@
 /**
  * The HTTP client with which a device uploads and downloads files. It talks to the app's *handler*
- * (`server/handler.ts`), or to S3 by the URLs that the handler signs. Before an upload, a device
- * asks for a *plan*, which says where the bytes go and how many have arrived. So a file that is
- * refused, or is stored already, costs no bytes, and one that was interrupted resumes.
+ * (`server/handler.ts`), or to S3 by the URLs that the handler signs. If S3 cannot be reached, the
+ * handler *proxies* the bytes (`bucket-fallback.ts`). Before an upload, a device asks for a *plan*,
+ * which says where the bytes go and how many have arrived. So a file that is refused, or is stored
+ * already, costs no bytes, and one that was interrupted resumes.
  *
  * The device's upload queue (`src/files/`) calls this class. A *row* is that queue's record of one
  * file. The *storage* is the server's folder or bucket. A *foreign answer* is one that does not
@@ -10,6 +11,7 @@
  */
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { fieldsOf } from '../../dynamo/core/text/json-fields.ts'
+import { BucketFallback } from './bucket-fallback.ts'
 import { isRedirectedAway } from './responses.ts'
 import { mediaTypeOf, shortText } from '../../store/support/responses.ts'
 import { diskError, partBytesMax, type Device, type Row, type Upload } from '../../files/device.ts'
@@ -24,7 +26,7 @@ import type {
   UploadHooks,
   UploadResult
 } from '../../files/remote.ts'
-import { errorOf, errorOfS3, foreignAnswer, otherSize } from './remote-errors.ts'
+import { errorOf, errorOfProxied, errorOfS3, foreignAnswer, otherSize } from './remote-errors.ts'
 import type { FilesOptions } from '../../files/types.ts'
 
 /** The handler's answer to `POST`. Without `url` and `parts`, the bytes go to the handler itself. */
@@ -53,6 +55,9 @@ export const tusHeaders = {
  */
 const plainHeaders = { 'content-type': 'application/octet-stream' }
 
+/** The three ways of an upload's request, each with the reader of its errors. */
+const errorsOfPut = { handler: errorOf, bucket: errorOfS3, 'bucket by handler': errorOfProxied }
+
 /** A request ends when no byte has moved for so long. */
 const idleTimeoutMs = 60_000
 /** The sizes of an upload's parts. The first has 1 MiB, which is the default limit of nginx. */
@@ -72,6 +77,7 @@ export class HandlerRemote implements Remote, Catalog {
   readonly catalog: Catalog = this
   readonly #options: Pick<FilesOptions, 'url' | 'user' | 'headers' | 'peer'>
   readonly #put: Device['put']
+  readonly #fallback = new BucketFallback()
   /**
    * The bytes sent since the last broken upload. A proxy passes a request on only when it has all
    * of it, so a break costs the whole part that is under way. So parts are small after a break, and
@@ -188,9 +194,28 @@ export class HandlerRemote implements Remote, Catalog {
    * any of its bytes are passed on.
    */
   download(file: FileRange, ended: AbortSignal, onPart: OnPart): Promise<void> {
+    const progress = { isAtBucket: false }
+    return this.#fallback.run(
+      isProxied => this.#download(file, isProxied, progress, ended, onPart),
+      () => progress.isAtBucket
+    )
+  }
+
+  /**
+   * `progress.isAtBucket` is true from the request to S3 until the file begins to arrive. Only in
+   * that time may the download begin again by another way, since `onPart` has got nothing yet.
+   */
+  #download(
+    file: FileRange,
+    isProxied: boolean,
+    progress: { isAtBucket: boolean },
+    ended: AbortSignal,
+    onPart: OnPart
+  ): Promise<void> {
     return this.#request(ended, async (signal, resetTimeout) => {
       const { bytes, offset } = file
-      const response = await this.#open(file.path, offset, signal)
+      const url = `${this.#urlOf(file.path)}${isProxied ? '?proxy' : ''}`
+      const response = await this.#open(url, offset, signal, progress)
       const type = mediaTypeOf(response)
       const { status, headers } = response
       // A server may ignore the range, and send the whole file.
@@ -203,6 +228,7 @@ export class HandlerRemote implements Remote, Catalog {
       const isFile =
         type.endsWith('/octet-stream') || (statedBytes === bytes && type !== 'text/html')
       if (!isFile || !beginsAtPosition) throw foreignAnswer(status)
+      progress.isAtBucket = false
       const reader = response.body?.getReader()
       for (let part = await reader?.read(); part?.value; part = await reader?.read()) {
         signal.throwIfAborted()
@@ -224,20 +250,19 @@ export class HandlerRemote implements Remote, Catalog {
    * Requests a file from `offset` on. The handler answers with the bytes, or with JSON that has a
    * signed URL of S3.
    */
-  async #open(path: string, offset: number, signal: AbortSignal): Promise<Response> {
+  async #open(
+    handlerUrl: string,
+    offset: number,
+    signal: AbortSignal,
+    progress: { isAtBucket: boolean }
+  ): Promise<Response> {
     const headers = offset > 0 ? { range: `bytes=${offset}-` } : {}
-    const response = await this.#fetch('GET', this.#urlOf(path), signal, headers)
+    const response = await this.#fetch('GET', handlerUrl, signal, headers)
     if (mediaTypeOf(response) !== 'application/json') return response
     const { url } = fieldsOf(await shortText(response))
     if (typeof url !== 'string') throw foreignAnswer(response.status)
-    const s3Response = await fetch(url, { signal, cache: 'no-store', headers }).catch(
-      (error: unknown) => {
-        if (offset === 0) throw error
-        // The CORS settings of a bucket may not allow the header `range`, so the whole file is
-        // requested instead.
-        return fetch(url, { signal, cache: 'no-store' })
-      }
-    )
+    progress.isAtBucket = true
+    const s3Response = await fetch(url, { signal, cache: 'no-store', headers })
     if (!s3Response.ok) throw errorOfS3(s3Response.status, await shortText(s3Response))
     return s3Response
   }
@@ -255,12 +280,18 @@ export class HandlerRemote implements Remote, Catalog {
     onProgress: (sentBytes: number) => void
   ): Promise<void> {
     let sent = plan.offset ?? 0
-    /** Sends one request to a signed URL of S3, or without `url` to the handler. */
-    const put = async (url: string | undefined, body: Blob, given: Upload['headers']) => {
+    const handlerUrl = `${this.#uploadUrl(row)}&upload`
+    /** Sends one request. */
+    const put = async (
+      to: keyof typeof errorsOfPut,
+      url: string,
+      body: Blob,
+      given: Upload['headers']
+    ) => {
       const status = await this.#request(ended, async (signal, resetTimeout) => {
-        const isToHandler = url === undefined
+        const isToHandler = to !== 'bucket'
         const answer = await this.#put({
-          url: url ?? `${this.#uploadUrl(row)}&upload`,
+          url,
           headers: { ...(isToHandler && (await this.#options.headers?.())), ...given },
           withCookies: isToHandler,
           blob: body,
@@ -270,26 +301,37 @@ export class HandlerRemote implements Remote, Catalog {
             onProgress(sent + sentBytes)
           }
         })
-        if (answer.status < 300) return answer.status
-        throw (isToHandler ? errorOf : errorOfS3)(answer.status, answer.text)
+        if (answer.status >= 300) throw errorsOfPut[to](answer.status, answer.text)
+        // A handler of 0.10.0 proxies nothing, and answers 200 as a login page does.
+        if (to === 'bucket by handler' && answer.status !== 204) throw foreignAnswer(answer.status)
+        return answer.status
       })
       sent += body.size
       this.#bytesSinceBreak += body.size
       return status
     }
+    const putToBucket = ({ url, offset, bytes }: SignedPart): Promise<number> => {
+      const body = blob.slice(offset, offset + bytes)
+      return this.#fallback.run(isProxied =>
+        isProxied
+          ? put('bucket by handler', `${handlerUrl}&proxy=${offset}`, body, plainHeaders)
+          : put('bucket', url, body, { ...plan.headers, ...plainHeaders })
+      )
+    }
 
-    for (const { url, offset, bytes } of plan.parts ?? [])
-      await put(url, blob.slice(offset, offset + bytes), plainHeaders)
+    for (const part of plan.parts ?? []) await putToBucket(part)
     if (plan.parts !== undefined) return
+    if (plan.url !== undefined)
+      return void (await putToBucket({ url: plan.url, offset: 0, bytes: blob.size }))
     if (plan.offset === undefined)
-      return void (await put(plan.url, blob, { ...plan.headers, ...plainHeaders }))
+      return void (await put('handler', handlerUrl, blob, plainHeaders))
     do {
       const part = blob.slice(sent, sent + this.#nextPartBytes())
       const isWhole = part.size === blob.size
       const headers = isWhole
         ? plainHeaders
         : { ...tusHeaders, 'x-http-method-override': 'PATCH', 'upload-offset': `${sent}` }
-      const status = await put(undefined, part, headers).catch((error: unknown) =>
+      const status = await put('handler', handlerUrl, part, headers).catch((error: unknown) =>
         this.#shrinkPartsOrThrow(error, part.size)
       )
       // The handler answers a whole file with 200, and a part with 204. Without a status, a proxy
@@ -376,8 +418,8 @@ async function withIdleTimeout<Result>(
     if (isStoreError(cause)) throw cause
     if (ended.aborted) throw new StoreError('ERR_ABORTED', 'The request for the file was aborted.')
     const message =
-      'The storage of files cannot be reached. Check the connection, url and CORS, and that ' +
-      "connect-src of the page's Content-Security-Policy names the bucket, if there is one."
+      'The storage of files cannot be reached. Check the connection, url, CORS, and ' +
+      "connect-src of the page's Content-Security-Policy."
     throw new StoreError('ERR_NETWORK', message, { cause })
   } finally {
     clearTimeout(timer)

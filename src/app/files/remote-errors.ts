@@ -53,7 +53,9 @@ export function errorOfS3(status: number, text: string): StoreError {
   if (code === 'NoSuchKey') return missingError(false)
   if (code === 'InvalidRange') return otherSize()
   if (code === undefined && status !== 413 && status !== 501) return foreignAnswer(status)
-  return new StoreError('ERR_NETWORK', messageOfS3(status, code), { details: { status } })
+  return new StoreError('ERR_NETWORK', messageOfS3(status, code), {
+    details: { status, isOfS3: true }
+  })
 }
 
 function messageOfS3(status: number, code: string | undefined): string {
@@ -62,6 +64,20 @@ function messageOfS3(status: number, code: string | undefined): string {
   if (code === undefined)
     return 'A proxy before S3 has refused the file with 413. Raise its limit on bodies to 5 MiB.'
   return `S3 answered ${status} with ${code}. If that lasts, check the server's key and clock.`
+}
+
+/**
+ * The error for a request that the handler was to pass on to S3. S3 takes no smaller parts, so a
+ * proxy's limit on bodies cannot be met. Yet the file is not refused, because the next attempt may
+ * reach the bucket itself.
+ */
+export function errorOfProxied(status: number, text: string): StoreError {
+  const error = errorOf(status, text)
+  if (error.details['isOfProxy'] !== true) return error
+  const message =
+    'The bucket cannot be reached, and a proxy before the handler has refused the file with 413. ' +
+    "Raise its limit on bodies to 5 MiB, or allow the bucket in its CORS and the page's connect-src."
+  return new StoreError('ERR_NETWORK', message, { details: { status } })
 }
 
 export function foreignAnswer(status: number): StoreError {

@@ -69,7 +69,7 @@ async function auditAll(text: string): Promise<void> {
 
 async function moveFiles(): Promise<void> {
   const heading = '1. Move the files into a bucket'
-  const [policy, deploy] = operator.commands(heading)
+  const [deploy, policy] = operator.commands(heading)
   for (const { window } of [users.ada, users.ben]) await window.isInstalled()
   await operator.run(`${policy}${proxyCommands()}`)
   operator.changeFiles(heading)

@@ -148,7 +148,7 @@ export async function closeDevices(): Promise<void> {
 
 export async function takeBucketPolicy(): Promise<void> {
   storage.sizes = () => bucket.sizes()
-  // Her open tab still has the policy without the bucket, so its photo must wait.
+  // Her open tab still has the policy without the bucket, so its photo goes through the app.
   assert.equal(users.ada.window.complaints.join('\n'), '')
   await users.ada.window.addWithPhoto('Mend the roof', 'large')
   ledger.note('Mend the roof', { hasFile: true })
@@ -157,5 +157,5 @@ export async function takeBucketPolicy(): Promise<void> {
     await window.takesNewVersion()
     for (const complaint of window.complaints.splice(0)) assert.match(complaint, /s3\.example/)
   }
-  await audit('S3 serves the old files, and gets the photo of 10 MB that an old tab had to keep')
+  await audit('S3 serves the old files, and gets the photo of 10 MB from a tab with the old policy')
 }

@@ -29,8 +29,14 @@ export class Downloads {
   /**
    * What a device gets: the bytes, or the URL at which S3 has them. Only a storage with the
    * `extended` calls can tell a file's size and read a range. Any other is read from the start.
+   * With `isProxied`, the device says that it cannot reach S3, and so gets the bytes from here.
    */
-  async forDevice(request: Request, path: string, reader: string): Promise<Response> {
+  async forDevice(
+    request: Request,
+    path: string,
+    reader: string,
+    isProxied: boolean
+  ): Promise<Response> {
     const { storage } = this.#files
     const headers = { 'content-type': plainType }
     // A file in a folder can be sent by `serve`, which reads ranges and never calls the storage's
@@ -53,7 +59,9 @@ export class Downloads {
       // app's server.
       if (found instanceof URL) {
         permit.end()
-        return Response.json({ url: found.href })
+        return isProxied && storage.extended !== undefined
+          ? this.serve(request, path, reader, headers)
+          : Response.json({ url: found.href })
       }
       // A device asks for a range to resume a download that broke off. But `read` always begins at
       // the start of the file, so the bytes before the range are read and dropped.

@@ -171,7 +171,7 @@ export function filesHandler<Extra = void>(
     if (method === 'POST' && query.has('state')) return Response.json(await stateOf(target, caller))
     if (method === 'GET' || (method === 'HEAD' && !isAboutUpload)) {
       mustGrantKey(caller, group, 'read')
-      return downloads.forDevice(request, path, caller.user)
+      return downloads.forDevice(request, path, caller.user, query.has('proxy'))
     }
     // An upload needs only the grant to add entries of one's own, or else the full right to write.
     if (!grantsAdding(caller.grants, group)) mustGrantKey(caller, group, 'write')
@@ -202,8 +202,9 @@ export function filesHandler<Extra = void>(
   }
 
   /**
-   * Routes a request about an upload: `DELETE` abandons it, `PUT` brings the whole file, `HEAD` and
-   * `PATCH` belong to tus, and `POST` announces the file, or copies it if the query has `from`.
+   * Routes a request about an upload: `DELETE` abandons it, `PUT` brings the whole file, or with
+   * `proxy` a request for S3. `HEAD` and `PATCH` belong to tus, and `POST` announces the file, or
+   * copies it if the query has `from`.
    */
   async function upload(
     request: Request,
@@ -215,6 +216,11 @@ export function filesHandler<Extra = void>(
       return uploads.abandon(path).then(() => new Response(null, { status: 204 }))
     const file = announced(path, query, settings.fileBytesMax)
     const from = query.get('from')
+    const proxiedOffset = query.get('proxy')
+    if (method === 'PUT' && proxiedOffset !== null)
+      return uploads
+        .proxy(file, proxiedOffset, request)
+        .then(() => new Response(null, { status: 204 }))
     if (method === 'PUT') return Response.json(await uploads.put(file, request))
     if (method !== 'POST') return uploads.resume(file, request, method)
     if (from === null) return Response.json(await uploads.announce(file, query.has('upload')))

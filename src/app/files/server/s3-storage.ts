@@ -24,7 +24,7 @@ import { registerOriginal } from './wrapped-storage.ts'
 
 /** The options of `s3Storage`. Nothing is taken from the environment. */
 export interface S3Options {
-  /** The URL of a bucket, or of a folder in it, that holds nothing else. Devices reach it too. */
+  /** The URL of a bucket, or of a folder in it, that holds nothing else. */
   readonly bucketUrl: string
   /** Names a key that may list the bucket and its multipart uploads, and get, put and delete objects. */
   readonly accessKeyId: string
@@ -53,7 +53,7 @@ const keyNames = ['accessKeyId', 'secretAccessKey', 'sessionToken']
  *
  * Devices upload straight to the bucket, so a virus scanner on your own server does not see the
  * files. They also download from the bucket. The bytes pass through your server only when a file is
- * requested by its URL.
+ * requested by its URL, or when a device cannot reach the bucket.
  *
  * If the app already has uploads in its folder, this storage does not move them into the bucket. To
  * have them moved at the next start, name the bucket in the variable `DYNAMESH_FILES` instead.

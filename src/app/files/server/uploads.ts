@@ -4,7 +4,7 @@
  * - A folder has `upload.write`. The bytes pass through this server, whole or in several requests
  *   by the core protocol of tus 1.0.
  * - S3 has `upload.sign`. The device sends the bytes to signed URLs, one for the whole file, or one
- *   for each part of a multipart upload.
+ *   for each part of a multipart upload. If it cannot reach them, this server proxies the requests.
  *
  * `storage.extended` has the calls that resume, copy and abandon uploads, and an app's own storage
  * may lack it. An upload holds a *reservation* of its bytes in the user's quota (`usage.ts`).
@@ -18,6 +18,7 @@ import { missingError, userOf } from '../../../files/reference.ts'
 import { tusHeaders, type UploadPlan } from '../handler-remote.ts'
 import { signedUrlMs } from '../../../adapters/buckets/s3-keys.ts'
 import { s3PartBytes, type AnnouncedFile, type Appending } from './file-storage.ts'
+import { putToBucket } from './proxied-upload.ts'
 import type { StoredFiles } from './stored-files.ts'
 import { wrapsUpload } from './wrapped-storage.ts'
 
@@ -55,29 +56,59 @@ export class Uploads {
    * file in one request.
    */
   announce(file: AnnouncedFile, takesParts: boolean): Promise<UploadPlan> {
-    return this.#unlessStored(file, async () => {
-      const { storage, usage } = this.#files
-      const resume = takesParts ? storage.extended?.resume : undefined
-      // A folder: this call only checks the quota. The request that brings the bytes reserves them.
-      if (!('sign' in storage.upload)) {
-        await usage.reserve(file)
-        const isResumable = resume !== undefined && 'offsetOf' in resume
-        return { isStored: false, ...(isResumable && { offset: await this.#offsetOf(file) }) }
+    return this.#unlessStored(file, () => this.#plan(file, takesParts))
+  }
+
+  async #plan(file: AnnouncedFile, takesParts: boolean): Promise<UploadPlan> {
+    const { storage, usage } = this.#files
+    const resume = takesParts ? storage.extended?.resume : undefined
+    // A folder: this call only checks the quota. The request that brings the bytes reserves them.
+    if (!('sign' in storage.upload)) {
+      await usage.reserve(file)
+      const isResumable = resume !== undefined && 'offsetOf' in resume
+      return { isStored: false, ...(isResumable && { offset: await this.#offsetOf(file) }) }
+    }
+    // S3: the reservation lasts as long as the signed URLs are valid.
+    await usage.reserve(file, signedUrlMs)
+    // If the app has wrapped `upload.sign`, a multipart upload would bypass its wrapper.
+    const isMultipart = file.bytes > s3PartBytes && !wrapsUpload(storage)
+    if (resume !== undefined && 'signParts' in resume && isMultipart) {
+      const signed = await resume.signParts(file)
+      if (signed !== 'not allowed') {
+        const hasAllParts = signed.parts.length === 0
+        return hasAllParts ? this.#markStored(file) : { isStored: false, ...signed }
       }
-      // S3: the reservation lasts as long as the signed URLs are valid.
-      await usage.reserve(file, signedUrlMs)
-      // If the app has wrapped `upload.sign`, a multipart upload would bypass its wrapper.
-      const isMultipart = file.bytes > s3PartBytes && !wrapsUpload(storage)
-      if (resume !== undefined && 'signParts' in resume && isMultipart) {
-        const signed = await resume.signParts(file)
-        if (signed !== 'not allowed') {
-          const hasAllParts = signed.parts.length === 0
-          return hasAllParts ? this.#markStored(file) : { isStored: false, ...signed }
-        }
-        // An S3 key that may not use multipart uploads falls back to one URL for the whole file.
-        this.#reportMultipartForbidden()
-      }
-      return { isStored: false, ...(await storage.upload.sign(file)) }
+      // An S3 key that may not use multipart uploads falls back to one URL for the whole file.
+      this.#reportMultipartForbidden()
+    }
+    return { isStored: false, ...(await storage.upload.sign(file)) }
+  }
+
+  /**
+   * Passes a request's body on to S3, as the whole file or as the part that begins at `offset`. The
+   * server makes the plan anew, so the bytes meet the same checks as on the straight way, and no
+   * device can name the URL that the server calls.
+   */
+  async proxy(file: AnnouncedFile, offset: string, request: Request): Promise<void> {
+    const { usage } = this.#files
+    await this.#unlessStored(file, async overtaken => {
+      const plan = await this.#plan(file, true)
+      if (plan.isStored) return plan
+      const { url, headers, parts = [] } = plan
+      const targets = url === undefined ? parts : [{ url, headers, offset: 0, bytes: file.bytes }]
+      const target = targets.find(each => `${each.offset}` === offset)
+      if (target === undefined)
+        throw new HttpError(
+          409,
+          'ERR_CONFLICT',
+          'The bucket needs no such part. Ask for a new plan.'
+        )
+      usage.setExpiry(file.path, whileRequestRuns)
+      const body = chunksOf(request, this.#idleTimeoutMs, overtaken)
+      await this.#withinConcurrencyLimit(file, () => putToBucket(target, body, overtaken)).finally(
+        () => usage.setExpiry(file.path, signedUrlMs)
+      )
+      return plan
     })
   }
 

@@ -45,7 +45,7 @@ test('50 MB cost little more over a link that drops after each 2 MB', long, () =
 
 describe.each(storages)('with %s', kind => {
   test('an upload and a download go on after a restart', async () => {
-    const { root, front, open, unfinished } = await serveOn(kind)
+    const { root, state, front, open, unfinished } = await serveOn(kind)
     const [seen, blob] = [{ bytes: 0, broken: 0 }, blobOf(6_000_000)]
     const breaking = passing(1, seen)
     // The second part hangs. Broken, it would be sent again, and might arrive after the restart.
@@ -61,6 +61,9 @@ describe.each(storages)('with %s', kind => {
 
     const ranges: unknown[] = []
     let isCut = true
+    // The link to the server is as bad as that to the bucket.
+    state.before = ({ url = '' }, response, next) =>
+      isCut && url.endsWith('?proxy') ? response.destroy() : next()
     front.before = ({ method, url = '', headers }, response, next) => {
       if (method !== 'GET' || !url.includes(`${video.path}${kind === 'a folder' ? '' : '?'}`))
         return next()
