@@ -96,6 +96,28 @@ test('an import and an undo ask before they run a hook, and --no-hooks keeps onl
   expect(await historyOf(jobs, 'old').lines()).toMatchObject([{ via: 'server' }, { via: 'import' }])
 })
 
+test('--yes runs a hook for no more than 100 entries, unless --hooks-max allows it', async () => {
+  const called = new Set<string>()
+  const { mesh, data, jobs } = await firm({ onChange: { jobs: ({ id }) => void called.add(id) } })
+  await until(async () => (await mesh.peer.get(hookedKey)).values.length > 0)
+  const { run, ok, folder } = commands(await temporaryFolder(), ['--data', data])
+  await jobs.put('first', boiler)
+  await ok('backup', 'night')
+  const rows = Array.from({ length: 101 }, (_, id) => ({ id: `${id}`, ...boiler }))
+  await writeFile(join(folder, 'rows'), JSON.stringify(rows))
+  const importing = ['import', 'rows', '--list', jobs.list, '--yes', ...withModel]
+  const refused = { code: 64, stderr: expect.stringMatching(/--no-hooks.*--hooks-max 101/s) }
+  expect(await run(importing)).toMatchObject(refused)
+  expect(await jobs.keys()).toEqual(['first'])
+  await ok(...importing, '--hooks-max', '101')
+  await until(() => called.size === 102)
+
+  const undo = ['undo', 'night', '--list', jobs.list, '--yes']
+  expect(await run(undo)).toMatchObject(refused)
+  await ok(...undo, '--no-hooks')
+  expect(await jobs.keys()).toEqual(['first'])
+})
+
 test('erasing a user takes the histories of his private and his own entries', async () => {
   const { mesh, jobs, drafts } = await firm()
   const own = ownId('ben')
