@@ -41,7 +41,7 @@ export const importCommand: Command = {
     'Each value gets the type of its field. An empty cell gives the default, except in a field of number(). There it is refused, and so is a null in a field that cannot be null.',
     'A number or a date that can be read in two ways, like 1.250 or 01/02/2027, is refused, unless another cell of its column or a flag tells which. A number like 4.00638E+12, whose last digits Excel has lost, is refused unless you pass --round. Format such a column as text when you open the file in Excel.',
     "A column has dates if the schema demands them, or with --type COLUMN=date. A text field then gets 2027-02-01 or 2027-02-01T09:30:00.000Z, and a number field gets milliseconds since 1970. A time without an offset needs --time-zone, and a day begins in that zone or else in UTC. A year of two digits and a spreadsheet's day number are refused.",
-    'A file is in UTF-8, unless --encoding names another encoding. It may have a byte order mark, any line ends, and empty rows. The header of CSV must be among its first 100 lines. A cell may have a quote inside, as in 5" pipe. A cell that begins with a quote and does not end with one is refused. So are a row with too few or too many cells, and a last row called Total.',
+    'A file is in UTF-8, unless --encoding names another encoding. It may have a byte order mark, any line ends, and empty rows. The header of CSV must be among its first 100 lines. A cell may have a quote inside, as in 5" pipe. A cell that begins with a quote and does not end with one is refused. So are a row with too few or too many cells, and a last row called Total. An empty file is refused, unless its name or --format json says that it has JSON lines.',
     'The conflicts of an exported entry come back with it. An import adds them to those that the entry has, and a field whose value it changes loses its earlier ones. An entry that was exported with issues comes back although it breaks its schema.',
     'An import brings no deleted file back, so use `dynamesh undo` for entries with files.'
   ],
@@ -122,7 +122,10 @@ async function checkAndWrite(invocation: Invocation, importing: ImportContext): 
   const selectedRecords = added + changed + unchanged + ofErasedUsers
   if (selection !== undefined && selectedRecords === 0 && leftOut > 0)
     throw new StoreError('ERR_NOT_FOUND', `${name} has no record of ${selection.text}.`)
-  if (selectedRecords + leftOut === 0) terminal.note(`warning: ${name} has no records`)
+  if (selectedRecords + leftOut === 0) {
+    await importing.file.mustNotBeEmpty()
+    terminal.note(`warning: ${name} has no records`)
+  }
   const { warnings } = importing.file
   if (!isJson) for (const warning of warnings) terminal.note(`warning: ${printable(warning)}`)
   // The examples of changes are shown in a dry run, and before the user is asked to confirm them.

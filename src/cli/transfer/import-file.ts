@@ -3,6 +3,7 @@
  * detects JSON or CSV, and `row-reader.ts` converts each row. An import reads the file several
  * times, and never holds it in memory.
  */
+import { stat } from 'node:fs/promises'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
 import { bytesOf } from '../shell/terminal/backup-file.ts'
@@ -37,6 +38,7 @@ type LazyRecord = readonly [place: RecordText, read: () => ImportedRecord]
 const startBytes = 1024
 const tableExtension = /\.(csv|tsv)(\.gz)?$/i
 const jsonExtension = /\.(nd)?jsonl?(\.gz)?$/i
+const jsonLinesExtension = /\.(jsonl|ndjson)(\.gz)?$/i
 /** After any brackets, the text begins with `{"`, or has nothing else. */
 const surelyJsonStart = /^[\s[\]]*(\{\s*"|$)/
 /** The text is empty, or begins with `[` or `{`. */
@@ -91,6 +93,22 @@ export class ImportFile {
       throw usageError(
         `A flag names ${listed([...columns.unmet])}, but ${this.#source.name} has no such column for a field. Nothing was written.`
       )
+  }
+
+  /**
+   * Throws if the file has nothing but white space, which is what a failed export leaves. A table
+   * without rows still has its header, and an array its brackets. Only JSON lines can be empty, as
+   * `dynamesh export` writes them for an empty list, but the name or --format must say so.
+   */
+  async mustNotBeEmpty(): Promise<void> {
+    const { name, path, choices } = this.#source
+    const isLines = choices.format ? choices.format === 'json' : jsonLinesExtension.test(name)
+    // gzip writes a header even for no bytes.
+    const lacksGzipHeader = /\.gz$/i.test(name) && (await stat(path)).size === 0
+    if (isLines && !lacksGzipHeader) return
+    for await (const text of this.#text()) if (/\S/.test(text)) return
+    const advice = lacksGzipHeader ? '' : ' For JSON lines that may be empty, add --format json.'
+    throw usageError(`${name} is empty, so its export may have failed.${advice}`)
   }
 
   /**

@@ -143,7 +143,7 @@ test('JSON in UTF-16 is refused, until --encoding names it', async () => {
   }
 })
 
-test('an expiry is a time with its zone, and an empty file gets a warning', async () => {
+test('an expiry is a time with its zone', async () => {
   const { run } = await book()
   const said = async (expiresAt: string): Promise<string> => {
     const stdin = JSON.stringify({ list: 'expenses', id: 'a', value: { euros: 1 }, expiresAt })
@@ -153,7 +153,27 @@ test('an expiry is a time with its zone, and an empty file gets a warning', asyn
   expect(await said('2999-01-31 12:00:00+0100')).toMatch(/^1 to add/)
   expect(await said('2001-01-31T12:00:00Z')).toMatch(/^0 to add.*1 left out/)
   expect(await said('2999-01-31T12:00:00')).toContain('line 1: the field expiresAt')
-  expect((await run(intoExpenses)).stderr).toContain('has no records')
+})
+
+test('an empty file fails, unless it is known to be JSON lines', async () => {
+  const { run, ok, folder } = await book()
+  const said = async (name: string, content: string | Buffer, ...flags: string[]) => {
+    if (name !== '-') await writeFile(join(folder, name), content)
+    const { code, stderr } = await run([...intoExpenses.with(1, name), ...flags])
+    return `${code} ${/is empty|has no records/.exec(stderr)?.[0]}`
+  }
+  for (const name of ['-', 'rows', 'rows.csv', 'rows.json', 'rows.jsonl.gz'])
+    expect(await said(name, '')).toBe('64 is empty')
+  expect(await said('rows.csv', '\uFEFF\r\n')).toBe('64 is empty')
+  expect(await said('rows.csv.gz', gzipSync(''))).toBe('64 is empty')
+  expect(await said('rows.jsonl', '', '--format', 'csv')).toBe('64 is empty')
+
+  expect(await said('rows.csv', 'id,title\n')).toBe('0 has no records')
+  expect(await said('rows.json', '[]')).toBe('0 has no records')
+  expect(await said('rows.jsonl.gz', gzipSync(''))).toBe('0 has no records')
+  expect(await said('-', '', '--format', 'json')).toBe('0 has no records')
+  await ok('export', 'none.jsonl', '--list', 'expenses', ...withModel)
+  expect(await run(intoExpenses.with(1, 'none.jsonl'))).toMatchObject({ code: 0 })
 })
 
 test('records and their lines are the same wherever a read ends', async () => {
