@@ -67,9 +67,15 @@ export interface GroupsOptions {
   /**
    * Keeps this app's groups apart from those of other apps at the same origin. Under another name,
    * a browser has other groups, so do not add or change it once the app has users.
-   * @default the groups that all apps without a name share
+   * @default the groups of the app's top folder, such as `/shop/`, and those from before 0.11.0
    */
   readonly name?: string | undefined
+  /**
+   * Further top folders whose groups an app without a `name` shows. After a move from `/shop/` to
+   * `/store/`, pass `['/shop/']` from then on. The root is `'/'`.
+   * @default none
+   */
+  readonly otherFolders?: readonly string[] | undefined
   /** The only relays that the app writes to, whatever a link names. @default those of each link, if the user agrees */
   readonly relays?: string | readonly string[] | undefined
   /**

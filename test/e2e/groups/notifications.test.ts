@@ -117,6 +117,19 @@ const tap = ({ worker }: Device) =>
 
 const flat = (body: string) => [{ title: 'Flat', body }]
 
+test("an app in another folder does not move a group's subscription to its own endpoint", async () => {
+  const relay = await relayOf()
+  const ada = await found(await newDevice(), relay.url)
+  await switchOn(ada)
+  await ada.page.close()
+  // The other app has a push subscription of its own, which it has yet to make.
+  ada.endpoint = undefined
+  ada.page = await ada.context.newPage()
+  await ada.page.goto(`${site.url}trips/`)
+  await switchOn(await found(ada, relay.url))
+  expect(relay.subscriptionsOf(ada)).toBe(1)
+})
+
 test('a closed app shows a notice as text, a tap opens its group, and her own devices get none', async () => {
   const relay = await relayOf()
   const ada = await found(await newDevice(), relay.url)

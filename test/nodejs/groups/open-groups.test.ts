@@ -9,6 +9,8 @@ test('an app may add its own fields under the names of the options that it does 
 
 test.for([
   [{ followLinks: false }, 'follow groups.live()'],
+  [{ otherFolders: ['/apps/shop/'] }, "such as '/shop/'"],
+  [{ otherFolders: ['/shop/'], name: 'shop' }, 'leave out otherFolders'],
   [{ invited: true }, 'give the option people'],
   [{ invited: false }, 'leave it out']
 ] as const)('%o is refused with the step that mends the program', ([options, step]) => {

@@ -47,6 +47,8 @@ import { realEnvironment } from '../../../store/support/environment.ts'
 import type { Live } from '../../../store/support/live.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
 import { createInvite, replaceInvite } from '../../../platforms/invite.ts'
+import { foldersOfBoth } from '../../people/records/folders.ts'
+import { AppFolders } from './app-folders.ts'
 import { checkBlockedRelays } from './dropped-relays.ts'
 import type { AttachableFeature, FeatureHooks } from './features.ts'
 import { deleteStrayDatabases, forgetData } from './forget-group.ts'
@@ -97,6 +99,7 @@ export class DeviceGroups implements InnerGroups {
   constructor(createPeer: CreatePeer, options: GroupsOptions | undefined) {
     const names = [
       'name',
+      'otherFolders',
       'relays',
       'blockedRelays',
       'mailbox',
@@ -109,6 +112,7 @@ export class DeviceGroups implements InnerGroups {
     const reader = new OptionReader('groups options', options, names)
     const {
       name: _name,
+      otherFolders: _otherFolders,
       followLinks: _followLinks,
       people,
       files,
@@ -121,8 +125,8 @@ export class DeviceGroups implements InnerGroups {
     checkBlockedRelays(reader, this.#options)
     refuseFormerOptions(reader)
     for (const feature of featureNames) checkFeature(reader, feature, options)
+    this.#records = new GroupRecords(name, new AppFolders(reader))
     reader.finish()
-    this.#records = new GroupRecords(name)
     this.#list = new GroupList(this.#records, (record, progress) =>
       this.#describe(record, progress)
     )
@@ -159,7 +163,7 @@ export class DeviceGroups implements InnerGroups {
     const invite = createInvite({ relays: options?.relays ?? this.#options.relays ?? [] })
     return this.#groupOf(
       await this.#write(records =>
-        this.#withOwner({ ...newRecord(records, invite), name, isFounder: true })
+        this.#withOwner({ ...newRecord(records, invite, this.#records.app), name, isFounder: true })
       )
     )
   }
@@ -174,7 +178,7 @@ export class DeviceGroups implements InnerGroups {
     checkPage()
     const join = async (): Promise<Group | undefined> =>
       (await this.#mayUse(invite.relays, options))
-        ? this.#join(invite, options?.confirmReplacement)
+        ? this.#show(await this.#join(invite, options?.confirmReplacement))
         : undefined
     const joining =
       this.#joining.get(invite.cluster) ??
@@ -186,7 +190,7 @@ export class DeviceGroups implements InnerGroups {
   }
 
   async list(): Promise<readonly Group[]> {
-    return Promise.all((await this.#records.read()).map(record => this.#groupOf(record)))
+    return Promise.all((await this.#records.readShown()).map(record => this.#groupOf(record)))
   }
 
   live(): Live<GroupsState> {
@@ -194,7 +198,7 @@ export class DeviceGroups implements InnerGroups {
   }
 
   async open(id: string): Promise<Peer> {
-    const record = recordWithId(await this.#records.read(), id)
+    const record = await this.#shownRecord(id)
     const markingUsed = this.#write(records => ({
       ...recordWithId(records, id),
       hasNews: false,
@@ -220,6 +224,7 @@ export class DeviceGroups implements InnerGroups {
   }
 
   async rename(id: string, name: string): Promise<void> {
+    await this.#shownRecord(id)
     await this.#write(records => ({ ...recordWithId(records, id), name: checkedName(name) }))
   }
 
@@ -229,6 +234,7 @@ export class DeviceGroups implements InnerGroups {
   }
 
   async replaceLink(id: string): Promise<Group> {
+    await this.#shownRecord(id)
     // The owner announces the new link in a roster. Anybody else only moves this device to a new
     // link, which she must send to the others herself.
     if (await this.#people?.replaceLink(id))
@@ -246,6 +252,11 @@ export class DeviceGroups implements InnerGroups {
     const reader = new OptionReader('forget options', options, ['force'])
     const isForced = reader.boolean('force', false)
     reader.finish()
+    await this.#shownRecord(id)
+    await this.#forget(id, isForced)
+  }
+
+  async #forget(id: string, isForced: boolean): Promise<void> {
     if (!isForced) await this.#people?.beforeForget(id)
     const record = recordWithId(await this.#records.read(), id)
     await this.#peers.during(record, async peer => {
@@ -256,6 +267,23 @@ export class DeviceGroups implements InnerGroups {
       // The secret goes last, so that no crash leaves data which nothing can open or delete.
       await this.#records.delete(record)
     })
+  }
+
+  /** Two apps may keep the id of their last group under one key of `localStorage`. */
+  async #shownRecord(id: string): Promise<GroupRecord> {
+    return recordWithId(await this.#records.readShown(), id)
+  }
+
+  /** Shows a joined group in this app too, if the device had it only in another folder. */
+  async #show(group: Group | undefined): Promise<Group | undefined> {
+    const { app } = this.#records
+    if (group === undefined || app.shows(recordWithId(await this.#records.read(), group.id)))
+      return group
+    await this.#write(records => {
+      const record = recordWithId(records, group.id)
+      return { ...record, folders: foldersOfBoth(app.own, record.folders) }
+    })
+    return group
   }
 
   /** With the option `relays`, those of a link are never used. */
@@ -273,7 +301,7 @@ export class DeviceGroups implements InnerGroups {
     checkPage()
     if (!(await this.#mayUse([this.#people.relayOfInvitation(link)], options))) return undefined
     const id = await this.#people.acceptInvitation(link)
-    return this.#groupOf(recordWithId(await this.#records.read(), id))
+    return this.#show(await this.#groupOf(recordWithId(await this.#records.read(), id)))
   }
 
   /**
@@ -288,7 +316,7 @@ export class DeviceGroups implements InnerGroups {
     const successor = await this.#people?.successorOf(invite)
     if (successor !== undefined)
       return this.#groupOf(recordWithId(await this.#records.read(), successor))
-    const record = await this.#write(records => recordFor(records, invite))
+    const record = await this.#write(records => recordFor(records, invite, this.#records.app))
     const group = await this.#groupOf(record)
     if (makesObsolete(record, invite)) return group
     // `record` is now either at this very link (`known`), or at a link that `invite` claims to
@@ -314,7 +342,7 @@ export class DeviceGroups implements InnerGroups {
     const readOnlyCopy = (await this.#records.read()).find(other =>
       supersedes(withoutClaims, other.invite)
     )
-    if (readOnlyCopy !== undefined) await this.forget(readOnlyCopy.id)
+    if (readOnlyCopy !== undefined) await this.#forget(readOnlyCopy.id, false)
     return moved
   }
 
@@ -344,6 +372,7 @@ export class DeviceGroups implements InnerGroups {
         invite,
         isFounder: false,
         hasMoved: true,
+        ...(atNewLink && { folders: foldersOfBoth(latest.folders, atNewLink.folders) }),
         movingFrom:
           atNewLink === undefined ? arriving.movingFrom : afterMeeting(arriving, atNewLink)
       })
@@ -433,7 +462,7 @@ function checkFeature(
  * Returns the record of the group that a link leads to, or whose link it claims to replace. If the
  * device has no such group, it returns a new record.
  */
-function recordFor(records: readonly GroupRecord[], invite: Invite): GroupRecord {
+function recordFor(records: readonly GroupRecord[], invite: Invite, app: AppFolders): GroupRecord {
   const same = records.find(record => hasSameLink(record, { invite }))
   if (same?.invite.relays.join(' ') === invite.relays.join(' ')) return same
   // A group with a roster ignores a link's relays. After his removal, Ben could send Ada the old
@@ -445,7 +474,7 @@ function recordFor(records: readonly GroupRecord[], invite: Invite): GroupRecord
   return (
     records.find(record => makesObsolete(record, invite)) ??
     replacedBy(records, invite) ??
-    newRecord(records, invite)
+    newRecord(records, invite, app)
   )
 }
 
@@ -477,12 +506,13 @@ function makesObsolete(record: GroupRecord, opened: Invite): boolean {
   return supersedes(hasMoved ? invite : withoutClaims, opened)
 }
 
-function newRecord(records: readonly GroupRecord[], invite: Invite): GroupRecord {
+function newRecord(records: readonly GroupRecord[], invite: Invite, app: AppFolders): GroupRecord {
   if (records.length >= groupsMax)
     throw new StoreError('ERR_QUOTA', `This device has ${groupsMax} groups. Forget one first.`)
   const id = toHex(realEnvironment.randomBytes(idBytes))
   const lastUse = nextUse(records)
-  return { id, name: '', invite, movingFrom: [], isFounder: false, hasNews: false, lastUse }
+  const record = { id, name: '', invite, movingFrom: [], isFounder: false, hasNews: false, lastUse }
+  return { ...record, ...(app.own && { folders: app.own }) }
 }
 
 function checkedName(name: unknown): string {

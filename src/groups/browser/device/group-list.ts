@@ -120,6 +120,6 @@ export class GroupList {
       progressByCluster.set(record.invite.cluster, progress)
       return this.#describe(record, await progress)
     }
-    return Promise.all((await this.#records.read()).map(groupOf))
+    return Promise.all((await this.#records.readShown()).map(groupOf))
   }
 }

@@ -16,6 +16,7 @@ import type { Membership } from '../../people/records/host.ts'
 import type { LeftStorage } from '../../../store/peer/left-links.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { EarlierLink } from '../../files/earlier-links.ts'
+import type { AppFolders } from './app-folders.ts'
 import type { DroppedRelay } from './dropped-relays.ts'
 import { withDatabase, writing } from './record-database.ts'
 import type { StoredEdit } from '../../people/formats/edits-file.ts'
@@ -30,6 +31,8 @@ export interface GroupRecord {
    * `left-links.ts`.
    */
   readonly movingFrom: readonly LeftStorage[]
+  /** The folders of the apps that show the group (`app-folders.ts`). */
+  readonly folders?: readonly string[] | undefined
   /** Is set once the user has replaced the link, or has confirmed a replacement. */
   readonly hasMoved?: true
   /**
@@ -86,29 +89,36 @@ export class GroupRecords {
    * may replace another.
    */
   readonly joiningLock: string
+  readonly app: AppFolders
   readonly #suffix: string
 
   /**
    * The app's name may be any text, so it is hashed. A hash has none of the characters that
    * separate the parts of a database's name.
    */
-  constructor(appName: string) {
+  constructor(appName: string, app: AppFolders) {
+    this.app = app
     this.#suffix = appName && `-${toHex(sha256(utf8(appName)).subarray(0, appHashBytes))}`
     this.name = `dynamesh-groups${this.#suffix}`
     this.joiningLock = `${this.name}:joining`
   }
 
   /**
-   * Returns the name of the storage that began with this link. Two apps that open the same link get separate
-   * storages, and so are two members.
+   * Returns the name of the storage that began with this link. Apps with different names that open
+   * the same link get separate storages, and so are two members.
    */
   storageOf({ cluster }: Invite): string {
     return cluster + this.#suffix
   }
 
-  /** Reads all records, beginning with the record that was used last. */
+  /** Reads all records, also those of other folders, beginning with the one that was used last. */
   read(): Promise<readonly GroupRecord[]> {
     return withDatabase(this.name, store, database => reading(database, store, recordsIn))
+  }
+
+  /** Reads the records that this app shows. */
+  async readShown(): Promise<readonly GroupRecord[]> {
+    return (await this.read()).filter(record => this.app.shows(record))
   }
 
   /**

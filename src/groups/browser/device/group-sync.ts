@@ -66,7 +66,7 @@ export class GroupSync {
       return problem === undefined ? [] : [{ id, problem }]
     }
     await this.#people?.syncKeyring()
-    return (await Promise.all((await this.#records.read()).map(unsyncedOf))).flat()
+    return (await Promise.all((await this.#records.readShown()).map(unsyncedOf))).flat()
   }
 
   /** Syncs one group, unless a tab has it open. Resolves to the problem, if there is one. */

@@ -58,6 +58,8 @@ export class Subscriptions {
     const known = await this.#entries.read(group)
     if (known === undefined) return false
     const record = await this.#recordOf(group)
+    // The app of another folder renews its own groups, with its own service worker and relays.
+    if (record !== undefined && !this.#dependencies.records.app.shows(record)) return false
     const isBlocked = await this.#updateDesiredState(known, record)
     const entry = await this.#entries.read(group)
     if (entry === undefined) return false

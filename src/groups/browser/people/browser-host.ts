@@ -27,6 +27,7 @@ export function browserHost(
     environment: realEnvironment,
     relays: options.relays === undefined ? undefined : [options.relays].flat(),
     newlyDroppedRelays: group => newlyDroppedRelays(group, options),
+    folders: records.app.own,
     person: storedPerson(`${records.name}-person`, changed),
     groups: {
       read: () => records.read(),

@@ -230,7 +230,8 @@ async function storePending(
       key,
       invite,
       name,
-      ...(replaces && { replaces })
+      ...(replaces && { replaces }),
+      ...(host.folders && { folders: host.folders })
     }
     const others = person.claims?.filter(each => each !== earlier) ?? []
     return { ...person, claims: [pending, ...others].slice(0, pendingClaimsMax) }
@@ -240,7 +241,7 @@ async function storePending(
 
 /** Step 3. It is idempotent, and resolves to the group's id on this device. */
 async function addGroup(host: PeopleHost, pending: PendingClaim): Promise<string> {
-  const { key, invite, name, replaces, ...invitation } = pending
+  const { key, invite, name, replaces, folders, ...invitation } = pending
   const standing = await standingOf(host, invite, replaces)
   const isJoined = (group: KnownGroup): boolean =>
     membershipOf(group).invitation?.id === invitation.id
@@ -254,7 +255,10 @@ async function addGroup(host: PeopleHost, pending: PendingClaim): Promise<string
     const latest = known.find(isSameGroup)
     if (latest !== undefined) return withGroup(known, asGuest(atOfferedLink(latest, standing)))
     const id = toHex(host.environment.randomBytes(8))
-    return [...known, asGuest({ id, name: '', invite, movingFrom: [] })]
+    return [
+      ...known,
+      asGuest({ id, name: '', invite, movingFrom: [], ...(folders && { folders }) })
+    ]
   })
   // If Ben has never had a name (version 0), he gets the one that his inviter has entered.
   await host.person.update(person =>

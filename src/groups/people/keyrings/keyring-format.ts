@@ -25,6 +25,7 @@
 import type { Invite } from '../../../store/api/invite.ts'
 import { checkedInvite } from '../../../store/engine/invite/invite.ts'
 import type { KeyringAddress, KeyringGroup, OwnPerson } from '../records/host.ts'
+import { foldersMax } from '../records/folders.ts'
 import { keysMax } from '../records/membership.ts'
 import { isKey } from '../keys/person-key.ts'
 import {
@@ -96,6 +97,7 @@ const hasKeyringFields: Check<StoredKeyring> = objectOf<StoredKeyring>({
       abandoned: optional(listOf(textUpTo(64), historyMax)),
       replaced: listOf(textUpTo(128), historyMax),
       copies: listOf(textUpTo(64), copiesMax),
+      folders: optional(listOf(textUpTo(512), foldersMax)),
       label: objectOf({ text: textUpTo(1000), version: isCount }),
       isGuest: optional((value): value is true => value === true),
       roster: optional(isRosterOne),

@@ -31,6 +31,7 @@
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { usesLink } from '../../../store/peer/left-links.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
+import { foldersOfBoth } from '../records/folders.ts'
 import { laterText, type KeyringGroup, type KnownGroup, type OwnPerson } from '../records/host.ts'
 import {
   boundedUnion,
@@ -90,6 +91,7 @@ function entryOf(group: KnownGroup): KeyringGroup {
     replaced: replacedIn(group),
     ...(wasInvited(group) && { isGuest: true }),
     copies: [group.id],
+    ...(group.folders && { folders: group.folders }),
     // A name that differs from the last merged label is a rename, and gets the next version.
     label: group.name === label.text ? label : { text: group.name, version: label.version + 1 },
     roster: isOwner(group) ? link.roster : undefined
@@ -162,7 +164,9 @@ export function withKeyring(
     const isNewHere = same.length === 0 && !isLinkInUse
     if (isNewHere && !isForgotten(entry, person) && groups.length < groupsMax) {
       const id = toHex(random.randomBytes(8))
-      groups = [...groups, withEntry({ id, name: '', invite: entry.invite, movingFrom: [] }, entry)]
+      const { invite, folders } = entry
+      const group = { id, name: '', invite, movingFrom: [], ...(folders && { folders }) }
+      groups = [...groups, withEntry(group, entry)]
     }
   }
   return groups
@@ -173,7 +177,7 @@ export function withKeyring(
  */
 function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
   const both = mergeEntries(entryOf(group), entry)
-  const { invite, former, abandoned, replaced, label, roster } = both
+  const { invite, former, abandoned, replaced, label, roster, folders } = both
   // `movedTo` reads `abandoned`, to decide whether the device's data comes along.
   const informed = abandoned ? withMembership(group, { abandoned }) : group
   const hasNewLink = invite.cluster !== group.invite.cluster
@@ -183,7 +187,8 @@ function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
   // later locks the stolen device out, her device follows the signed rosters from that link, and
   // reports the group as still open to the thief if they do not lead to the link that it is at.
   const leavesOwnedLink = hasNewLink && group.invite.roster !== undefined
-  const merged = withMembership(withKeyState({ ...moved, name: label.text }, both), {
+  const named = { ...moved, name: label.text, ...(folders && { folders }) }
+  const merged = withMembership(withKeyState(named, both), {
     ...(leavesOwnedLink && { ledFrom: membershipOf(group).ledFrom ?? group.invite }),
     former,
     ...(both.isGuest && { isGuest: true }),
@@ -216,6 +221,8 @@ function mergeEntries(kept: KeyringGroup, other: KeyringGroup): KeyringGroup {
     replaced: boundedUnion(kept.replaced, other.replaced),
     ...(abandoned.length > 0 && { abandoned: boundedUnion(kept.abandoned ?? [], abandoned) }),
     ...(other.isGuest && { isGuest: other.isGuest }),
+    // Release 0.10.0 writes entries without folders, which must not bring a group into all apps.
+    ...(kept.folders && { folders: foldersOfBoth(kept.folders, other.folders ?? []) }),
     copies: [...new Set([...kept.copies, ...other.copies])]
   }
   const [leftByKept, leftByOther] = [clustersLeftBy(kept, other), clustersLeftBy(other, kept)]

@@ -41,7 +41,13 @@ export interface PeopleHost {
   readonly relays: readonly string[] | undefined
   /** The relays that have left `relays` since this device last synced the group. @default none */
   readonly newlyDroppedRelays?: (group: KnownGroup) => readonly string[]
+  /**
+   * The apps of an origin that have no name share one person. So this has the groups of them all:
+   * her keyring and her lockout must leave none out.
+   */
   readonly groups: Stored<readonly KnownGroup[]>
+  /** The `folders` of a group that this app joins. */
+  readonly folders?: readonly string[] | undefined
   readonly person: Stored<OwnPerson>
   /** Verifies the signature of a segment. @default the check in plain JavaScript */
   readonly isSigned?: SignatureCheck
@@ -105,6 +111,8 @@ export interface KnownGroup {
    * `left-links.ts`.
    */
   readonly movingFrom: readonly LeftStorage[]
+  /** Says which apps of a browser show the group (`folders.ts`). */
+  readonly folders?: readonly string[] | undefined
   /**
    * Read this field through `membershipOf`, since it may be missing or describe an earlier link.
    */
@@ -230,6 +238,8 @@ export interface PendingClaim extends ClaimedInvitation {
    * these ids from the group's signed rosters, and not from the invitation.
    */
   readonly replaces?: readonly string[] | undefined
+  /** The folders of the app that has claimed. Another app of its origin may finish the join. */
+  readonly folders?: readonly string[] | undefined
   /** The name that the owner has given the guest. */
   readonly name: string
 }
@@ -315,6 +325,7 @@ export interface KeyringGroup extends Pick<
    * that no device has the group any more.
    */
   readonly copies: readonly string[]
+  readonly folders?: KnownGroup['folders']
   readonly invite: Invite
   /**
    * The current roster, if the person owns the group. Her next change builds on this roster, even

@@ -28,6 +28,7 @@ import {
   type Membership,
   type PeopleHost
 } from './host.ts'
+import { foldersOfBoth } from './folders.ts'
 import { newKeyPair, type KeyPair, type Randomness } from '../keys/person-key.ts'
 import {
   historyMax,
@@ -208,6 +209,7 @@ export function withGroup(
     }),
     id: changed.id,
     name: twin.name || changed.name,
+    folders: foldersOfBoth(twin.folders, changed.folders),
     ...(changed.setAsideEdits && {
       setAsideEdits: [...changed.setAsideEdits, ...(twin.setAsideEdits ?? [])]
     }),

@@ -30,9 +30,10 @@ export function ProfileDialog({ onWarning, onClose }: ProfileProps): ReactNode {
   const [isLockedOut, setLockedOut] = useState(false)
   const showLink = () => groups.people.deviceLink(page).then(setLink)
   const lockOut: Change = async options => {
-    // `unlockable` has the ids of the groups that the phone can *not* be locked out of.
+    // `unlockable` has the ids of the groups that the phone can *not* be locked out of. A group
+    // that only an app in another folder shows is not in `all`, and needs the warning too.
     const { unlockable } = await groups.people.lockOut(options)
-    const stillOpenToPhone = all.filter(({ id }) => unlockable.includes(id))
+    const stillOpenToPhone = unlockable.map(id => all.find(each => each.id === id) ?? { name: '' })
     if (stillOpenToPhone.length > 0)
       onWarning(words.notLockedOut(stillOpenToPhone.map(words.groupName)))
     setLockedOut(true)

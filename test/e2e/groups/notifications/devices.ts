@@ -54,11 +54,13 @@ export async function serveApp(
     ['/sw.js', await bundle(serviceWorker)]
   ])
   const server = createServer((request, response) => {
-    const code = scripts.get(request.url ?? '')
+    // The same app lies at the root, and in the folder `/trips/`.
+    const folder = request.url?.startsWith('/trips/') === true ? '/trips' : ''
+    const code = scripts.get(request.url?.slice(folder.length) ?? '')
     response.setHeader('content-type', code === undefined ? 'text/html' : 'text/javascript')
     response.end(
       code ??
-        '<!doctype html><link rel="icon" href="data:,"><script type="module" src="/tab.js"></script>'
+        `<!doctype html><link rel="icon" href="data:,"><script type="module" src="${folder}/tab.js"></script>`
     )
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
