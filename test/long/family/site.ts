@@ -33,7 +33,7 @@ export async function startSite(commit: string | undefined): Promise<Site> {
   const released = await bundle(sourcesOfRelease(newestRelease().commit))
   const tested = await bundle(sources)
   const server = createServer(({ url = '' }, response) => {
-    const [, network, version, file = ''] = url.split(/[/?]/)
+    const [, , network, version, file = ''] = url.split(/[/?]/)
     const script = (version === 'released' ? released : tested).get(file)
     if (script === undefined) {
       response.setHeader('content-type', 'text/html')
@@ -56,7 +56,8 @@ export async function startSite(commit: string | undefined): Promise<Site> {
       const query = new URLSearchParams(relays.map(relay => ['relay', relay]))
       if (oldVersion !== undefined) query.set('oldVersion', oldVersion)
       if (app === 'following') query.set('followLinks', '')
-      return `${origin}/${network}/${app === 'released' ? 'released' : 'tested'}/?${query}`
+      // All pages are one app, so they share the top folder by which an app knows its groups.
+      return `${origin}/family/${network}/${app === 'released' ? 'released' : 'tested'}/?${query}`
     },
     close: () => server.close().closeAllConnections()
   }
