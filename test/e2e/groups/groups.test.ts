@@ -312,7 +312,8 @@ test('the option founder is stored, and tells of no sync', async () => {
       await peer.stop()
       return [firstSync, syncedAt]
     }, options)
-  const options = { ...newInvite(), storage: 'trip' }
+  // A mailbox would give the founder a real sync, sooner or later.
+  const options = { ...newInvite(), storage: 'trip', mailbox: false }
   expect(await progressWith({ ...options, founder: true })).toEqual(['complete', undefined])
   expect(await progressWith(options)).toEqual(['complete', undefined])
 })
