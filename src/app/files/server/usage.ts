@@ -101,6 +101,8 @@ class UserUsage {
   listingTookMs = 0
   /** What has changed while a listing runs, which may have missed it. */
   readonly changes = new Map<string, number | undefined>()
+  /** The files that have gone into the trash while a listing runs. */
+  readonly trashedMeanwhile = new Set<string>()
   /** The bytes of each stored file, by path. */
   sizes = new Map<string, number>()
   /** The exempt bytes in the trash, by the name of their team's quota, or `undefined` for her own. */
@@ -160,7 +162,8 @@ export class Usage {
     // listing is reused for ten times as long as it took, so a user who keeps trying cannot keep
     // the server listing.
     const listingAgeMsMax = isFull() ? 10 * usage.listingTookMs : listingMs
-    if (performance.now() - usage.listedAt >= listingAgeMsMax)
+    const mayFreeSpace = usage.listing !== undefined && usage.trashedMeanwhile.size > 0
+    if (mayFreeSpace || performance.now() - usage.listedAt >= listingAgeMsMax)
       await this.#refreshListing(user, usage)
     this.teamQuotas?.recordUsage(user, usage.groups)
     if (teamQuota === undefined && isFull())
@@ -244,7 +247,10 @@ export class Usage {
 
   trashed(path: string): void {
     const usage = this.#users.get(userOf(path))
-    if (usage !== undefined) this.#exempt(usage, path)
+    // A listing that runs decides anew which files are exempt. If it took this one for gone, it would
+    // exempt a whole quota besides.
+    if (usage?.listing !== undefined) usage.trashedMeanwhile.add(path)
+    else if (usage !== undefined) this.#exempt(usage, path)
     this.#notifyTeam(path)
   }
 
@@ -335,7 +341,8 @@ export class Usage {
     Object.assign(usage, { sizes: new Map(), groups: new Map(), listing: undefined })
     for (const [path, bytes] of [...sizes, ...changesMeanwhile]) usage.set(path, bytes)
     usage.exemptBytes.clear()
-    for (const path of trashed ?? []) this.#exempt(usage, path)
+    for (const path of [...(trashed ?? []), ...usage.trashedMeanwhile]) this.#exempt(usage, path)
+    usage.trashedMeanwhile.clear()
     usage.listedAt = performance.now()
     usage.listingTookMs = usage.listedAt - startedAt
   }
