@@ -59,7 +59,8 @@ test('start keeps a copy after the founder has gone, and other commands reach it
 
 test('a command decrypts the entries of a group whose link was replaced', async () => {
   const group = replaceInvite(createInvite({ relays: relay.url }))
-  const member = await createPeer({ ...group, storage: join(folder, 'replaced') })
+  // An export asks servers for the names of the lists, so this member is an always-on copy.
+  const member = await createPeer({ ...group, storage: join(folder, 'replaced'), durable: true })
   onTestFinished(() => member.stop({ discard: true }))
   await secretsOf(member).put('door', { pin: '1234' })
   const environment = { DYNAMESH_INVITE: inviteLink('', group) }
