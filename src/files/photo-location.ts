@@ -1,143 +1,97 @@
 /**
- * Removes the GPS position from a JPEG. A camera records where each photo was taken, so Ada's photo
- * of her cat would give her home address to everybody who may see it.
+ * Removes the GPS position from a photo or a video. A camera records where each was taken, so Ada's
+ * photo of her cat would give her home address to everybody who may see it.
  *
- * A JPEG keeps its metadata in *segments* of up to 64 KiB. Two kinds can have a position: Exif,
- * which is binary, and XMP, which is XML. The position is overwritten in place. So the picture is
- * not encoded again, and the file keeps its size, its inner offsets and its orientation.
- *
- * The whole file is searched for such segments, because a phone appends further JPEGs with metadata
- * of their own, such as a preview. A picture's compressed data never contains a segment's marker.
+ * The position is overwritten in place. So the picture is not encoded again, and the file keeps its
+ * size, its inner offsets and its orientation. A part that cannot be parsed stays as it is.
  */
 import { chunkBytes } from './chunks.ts'
+import { blankBoxes } from './location-boxes.ts'
+import { blankPosition, segmentBytesMax, segmentsIn } from './location-tags.ts'
+import { latin1, PatchedBlob, viewOf } from './patched-blob.ts'
 
-/** The marker `FF E1`, and then the segment's length, which counts itself but not the marker. */
-const headerBytes = 4
-const segmentBytesMax = 2 + 0xffff
-/** One more byte follows, which is usually 0. */
-const exifSignature = 'Exif\0'
-const exifHeaderBytes = 6
-/** The signatures of XMP, and of the segments in which a long XMP goes on, both begin like this. */
-const xmpSignature = 'http://ns.adobe.com/x'
-
-/** Gives one character for each byte, so an index into the text is an offset into the bytes. */
-const latin1 = (bytes: Uint8Array): string => new TextDecoder('latin1').decode(bytes)
-
-/** The offsets of the first byte to overwrite, and of the first byte after them. */
-type Span = readonly [start: number, end: number]
-
-/** Returns `blob` itself if it is no JPEG, or has no position that can be read. */
+/** Returns `blob` itself if it has another format, or no position that can be read. */
 export async function withoutLocation(blob: Blob): Promise<Blob> {
-  const read = async (start: number, bytes: number): Promise<Uint8Array<ArrayBuffer>> =>
-    new Uint8Array(await blob.slice(start, start + bytes).arrayBuffer())
-  if (latin1(await read(0, 3)) !== '\xff\xd8\xff') return blob
-  const parts: Blob[] = []
-  let copiedTo = 0
-  for (let start = 0; start < blob.size; start += chunkBytes) {
-    // Chunks overlap, so that each has the whole of every segment that begins in it.
-    const chunk = await read(start, chunkBytes + segmentBytesMax)
-    for (const [from, to] of segmentsIn(chunk, Math.max(0, copiedTo - start))) {
-      if (!blankPosition(chunk.subarray(from, to))) continue
-      parts.push(blob.slice(copiedTo, start + from), new Blob([chunk.subarray(from, to)]))
-      copiedTo = start + to
-    }
-  }
-  if (parts.length === 0) return blob
-  return new Blob([...parts, blob.slice(copiedTo)], { type: blob.type })
+  const file = new PatchedBlob(blob)
+  const head = latin1(await file.read([0, 12]))
+  if (head.startsWith('\xff\xd8\xff')) await searchPhoto(file, 'jpeg')
+  else if (head.startsWith('PNG\r\n', 1)) await blankPng(file)
+  else if (/^RIFF.{4}WEBP/s.test(head)) await blankWebp(file)
+  // An old QuickTime file has no `ftyp`.
+  else if (/^.{4}(?:ftyp|moov|mdat|wide)/s.test(head) && (await blankBoxes(file, 0)).isPhoto)
+    await searchPhoto(file, 'heif')
+  return file.result()
 }
-
-/** Yields the content of each segment of Exif or XMP that begins in this chunk. */
-function* segmentsIn(chunk: Uint8Array, start: number): Generator<Span> {
-  for (let at = chunk.indexOf(0xff, start); at >= 0 && at < chunkBytes;) {
-    let next = at + 1
-    if (chunk[at + 1] === 0xe1) {
-      // A file may be cut off inside a segment, behind its position.
-      const length = (chunk[at + 2] ?? 0) * 256 + (chunk[at + 3] ?? 0)
-      const end = Math.min(at + 2 + length, chunk.length)
-      if (kindOf(chunk.subarray(at + headerBytes, end)) !== undefined) {
-        yield [at + headerBytes, end]
-        next = end
-      }
-    }
-    at = chunk.indexOf(0xff, next)
-  }
-}
-
-function kindOf(segment: Uint8Array): 'exif' | 'xmp' | undefined {
-  const head = latin1(segment.subarray(0, xmpSignature.length))
-  if (head.startsWith(exifSignature)) return 'exif'
-  return head === xmpSignature ? 'xmp' : undefined
-}
-
-/** Overwrites the position in a segment, with zeros or with spaces. Returns false if it has none. */
-function blankPosition(segment: Uint8Array, isThumbnails = false): boolean {
-  const isExif = kindOf(segment) === 'exif'
-  const content = isExif ? segment.subarray(exifHeaderBytes) : segment
-  // Exif can hold XMP too.
-  const inXmp = positionInXmp(content)
-  const inExif = isExif ? positionInExif(content) : []
-  for (const [start, end] of inXmp) content.fill(0x20, start, end)
-  for (const [start, end] of inExif) content.fill(0, start, end)
-  // Exif can hold a thumbnail, which is a JPEG with segments of its own.
-  const inner = isExif && !isThumbnails ? [...segmentsIn(content, 0)] : []
-  const blanked = inner.filter(([from, to]) => blankPosition(content.subarray(from, to), true))
-  return inXmp.length + inExif.length + blanked.length > 0
-}
-
-const entryBytes = 12
-const gpsDirectoryTag = 0x8825
-const gpsTagMax = 0x1f
-/** The size of one value, by the number of its type. */
-const bytesOfType = [0, 1, 1, 2, 4, 8, 1, 1, 2, 4, 8, 4, 8]
 
 /**
- * Exif has the format of TIFF. A *directory* is a count, and then that many entries. An entry has a
- * tag, a type, a number of values, and either four bytes of values or the offset of more. An entry
- * of the first directory points to the GPS directory, which is a valid empty one once it is zeroed.
+ * Searches the whole of a photo, because a phone appends further files with metadata of their own:
+ * JPEGs, such as a preview, and the MP4 of a motion photo. Each maker has its own way to point to
+ * them. A JPEG's compressed data never contains a segment's marker.
  */
-function positionInExif(tiff: Uint8Array): Span[] {
-  const byteOrder = latin1(tiff.subarray(0, 2))
-  if (tiff.length < 8 || (byteOrder !== 'II' && byteOrder !== 'MM')) return []
-  const view = new DataView(tiff.buffer, tiff.byteOffset, tiff.length)
-  const uint16 = (at: number): number => view.getUint16(at, byteOrder === 'II')
-  const uint32 = (at: number): number => view.getUint32(at, byteOrder === 'II')
-  /** The offsets of a directory's entries. A directory that leaves the segment has none. */
-  const entriesAt = (at: number): number[] => {
-    const count = at + 2 <= tiff.length ? uint16(at) : 0
-    if (at + 2 + count * entryBytes > tiff.length) return []
-    return Array.from({ length: count }, (_, index) => at + 2 + index * entryBytes)
+async function searchPhoto(file: PatchedBlob, format: 'jpeg' | 'heif'): Promise<void> {
+  const { blob } = file
+  let searchedTo = 0
+  for (let start = 0; start < blob.size; start += chunkBytes) {
+    // Chunks overlap, so that each has the whole of every segment that begins in it.
+    const part = blob.slice(start, start + chunkBytes + segmentBytesMax)
+    const chunk = new Uint8Array(await part.arrayBuffer())
+    if (format === 'jpeg')
+      for (const [from, to] of segmentsIn(chunk, Math.max(0, searchedTo - start))) {
+        const segment = chunk.slice(from, to)
+        blankPosition(segment)
+        file.patch(start + from, chunk.subarray(from, to), segment)
+        searchedTo = start + to
+      }
+    for (const at of clipsIn(chunk)) if (start + at > 0) await blankBoxes(file, start + at)
   }
-  const firstAt = uint32(4)
-  const first = entriesAt(firstAt)
-  const pointer = first.find(entry => uint16(entry) === gpsDirectoryTag)
-  if (pointer === undefined) return []
-  const gpsAt = uint32(pointer + 8)
-  const entries = entriesAt(gpsAt)
-  // A damaged pointer leads to other data, which must stay.
-  if (!entries.some(entry => uint16(entry) <= gpsTagMax)) return []
-  const values = entries.flatMap((entry): Span[] => {
-    const bytes = (bytesOfType[uint16(entry + 2)] ?? 0) * uint32(entry + 4)
-    return bytes > 4 ? [[uint32(entry + 8), uint32(entry + 8) + bytes]] : []
-  })
-  const directory: Span = [gpsAt, gpsAt + 2 + entries.length * entryBytes]
-  // A damaged offset must not cost the header or the first directory, which has the orientation.
-  const firstEnd = firstAt + 2 + first.length * entryBytes
-  return [directory, ...values].filter(
-    ([start, end]) => start >= 8 && end <= tiff.length && (end <= firstAt || start >= firstEnd)
-  )
 }
 
-/** Such as `exif:GPSLatitude`, a drone's `drone-dji:Latitude`, or `dwc:decimalLatitude`. */
-const propertyName = String.raw`(?!xmlns:)(?:[\w.-]{1,64}:)?(?:gps\w*|(?:decimal)?(?:latitude|longitude))`
-/** XMP may write a property as an attribute or as an element. */
-const POSITION = new RegExp(
-  String.raw`\s${propertyName}\s*=\s*(?:"[^"<]*"|'[^'<]*')|<(${propertyName})(?:\s[^<>]*)?(?<!/)>[^]{0,512}?</\1\s*>`,
-  'gi'
-)
+/** Yields the offset of each MP4 that begins in this chunk. Its first box is a short `ftyp`. */
+function* clipsIn(chunk: Uint8Array): Generator<number> {
+  const view = viewOf(chunk)
+  const end = Math.min(chunkBytes + 4, chunk.length - 3)
+  for (let at = chunk.indexOf(0x66, 4); at >= 0 && at < end; at = chunk.indexOf(0x66, at + 1))
+    if (view.getUint32(at) === ftyp && view.getUint32(at - 4) < 256) yield at - 4
+}
 
-function positionInXmp(xmp: Uint8Array): Span[] {
-  return Array.from(latin1(xmp).matchAll(POSITION), ({ index, 0: found }) => [
-    index,
-    index + found.length
-  ])
+const ftyp = 0x66747970
+
+/** A PNG's chunk has a length, a type, its content, and a checksum of the type and the content. */
+async function blankPng(file: PatchedBlob): Promise<void> {
+  for (let at = 8; ;) {
+    const head = await file.read([at, at + 32])
+    if (head.length < 12) return
+    const end = at + 12 + viewOf(head).getUint32(0)
+    // The second zero says that the XMP is not compressed.
+    const name = latin1(head.subarray(4))
+    if (name.startsWith('eXIf') || name.startsWith('iTXtXML:com.adobe.xmp\0\0'))
+      await file.edit([[at + 4, end]], chunk => {
+        const checked = chunk.subarray(0, -4)
+        // A wrong checksum may come from a damaged length, so the bytes may be the picture's.
+        if (viewOf(chunk).getUint32(checked.length) !== crc32(checked)) return
+        blankPosition(checked.subarray(4))
+        viewOf(chunk).setUint32(checked.length, crc32(checked))
+      })
+    at = end
+  }
+}
+
+function crc32(bytes: Uint8Array): number {
+  let crc = ~0
+  for (const byte of bytes) {
+    crc ^= byte
+    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ (0xedb88320 & -(crc & 1))
+  }
+  return ~crc >>> 0
+}
+
+/** A WebP's chunk has a type, a length, and its content, which is padded to an even length. */
+async function blankWebp(file: PatchedBlob): Promise<void> {
+  for (let at = 12; ;) {
+    const head = await file.read([at, at + 8])
+    if (head.length < 8) return
+    const end = at + 8 + viewOf(head).getUint32(4, true)
+    if (/^(?:EXIF|XMP)/.test(latin1(head))) await file.edit([[at + 8, end]], blankPosition)
+    at = end + (end % 2)
+  }
 }

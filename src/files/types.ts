@@ -99,8 +99,9 @@ export interface Files {
    * is part of the reference. The server then sees only the user, the group and the size, unless
    * you put the reference into an entry that is not encrypted.
    *
-   * A JPEG loses the GPS position in its Exif and XMP. Its picture, its orientation and its other
-   * metadata stay. `keepLocation: true` stores the bytes exactly.
+   * A JPEG, HEIC, AVIF, PNG, WebP, MP4 or MOV loses its GPS position, and so does the clip of a
+   * motion photo. Its picture, its orientation and its other metadata stay. `keepLocation: true`
+   * stores the bytes exactly.
    *
    * @example const photo = await files.add('board:42', new Blob(['…']), { encrypt: true })
    */

@@ -79,7 +79,8 @@ export interface GroupFiles extends Pick<
 > {
   /**
    * Encrypts a file, and resolves when it is on this device's disk, also offline. The upload follows.
-   * Put the reference into an entry. A JPEG loses its GPS position, unless `keepLocation` is true.
+   * Put the reference into an entry. A photo or a video loses its GPS position, unless
+   * `keepLocation` is true.
    *
    * @throws StoreError `ERR_READ_ONLY` for a viewer, `ERR_VALUE_TOO_LARGE`, and `ERR_QUOTA` if the
    * device's disk is full
