@@ -75,7 +75,7 @@ test('the clip of a motion photo loses its position, also where a chunk ends', a
     expect((await blanked(jpeg, gap, clip)).equals(expected)).toBe(true)
   }
   const wrappers = [
-    (bytes: Buffer<ArrayBuffer>) => bytes,
+    (bytes: Buffer) => Buffer.from(bytes),
     (bytes: Buffer) => boxOf('mpvd', bytes),
     (bytes: Buffer) => boxOf('sefd', Buffer.from('MotionPhoto_Data'), bytes, Buffer.from('SEFT'))
   ]
@@ -105,7 +105,8 @@ test('of a video of 5 GiB that ends with its metadata, less than 1 MiB is read',
   const moovAt = clip.indexOf('moov') - 4
   const header = Buffer.from('\0\0\0\x01mdat64bitlen')
   header.writeBigUInt64BE(16n + 5n * 2n ** 30n, 8)
-  const frames = Array<Blob>(1280).fill(new Blob([Buffer.alloc(4 * chunkBytes)]))
+  const frame = new Blob([Buffer.alloc(4 * chunkBytes)])
+  const frames = Array.from({ length: 1280 }, () => frame)
   const video = new CountedBlob([
     clip.subarray(0, moovAt),
     header,
