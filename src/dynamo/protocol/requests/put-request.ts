@@ -559,18 +559,11 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       return this.#confirmRefusal(from, answer)
     const isOverloadedAgain = status === 'overloaded' && this.#latestRefusal.status === 'overloaded'
     this.#latestRefusal = { status, reason }
-    // Asking every peer of an overloaded cluster would keep it overloaded.
-    if (isOverloadedAgain && this.#state === 'waiting' && !this.#mayAskLastOwner())
+    // Each owner is asked, because a refusal costs its disk nothing, and the last one may be idle.
+    // A peer that is no owner is not asked: its hints would keep the ring overloaded.
+    if (isOverloadedAgain && this.#state === 'waiting' && this.#alternatives().length === 0)
       this.#onNoCoordinatorLeft()
     else this.#tryNextCoordinator()
-  }
-
-  /**
-   * Returns true if a further owner may be asked after two have answered `overloaded`. Their disks
-   * may just hang, while the third is fine. It costs a token of the failover budget.
-   */
-  #mayAskLastOwner(): boolean {
-    return this.#alternatives().length > 0 && this.dependencies.failovers.take()
   }
 
   /**

@@ -263,6 +263,20 @@ test('two hung disks of five fail no write of an import', async () => {
   await expect(imported).resolves.toHaveLength(20)
 })
 
+// Two servers of this ring own more keys than the others, so their backlog outlasts the burst.
+test('puts stop failing as soon as one of their owners has time for them', async () => {
+  const cluster = await clusterOf(6, { profile: index => ({ weight: index < 5 ? 4 : 0 }) })
+  for (const { storage } of cluster.running().slice(0, 5)) storage.bytesPerMs = 500
+  const capacity = (5 * 5) / 3
+  const load = new OpenLoad(cluster, 'scan', [fay], 100_000)
+  load.offer(5 * capacity, 40_000)
+  await cluster.run(40_000)
+  const endMs = cluster.time.nowMs
+  load.offer(0.7 * capacity, 10_000)
+  await cluster.run(16_000)
+  expect(failed(load).filter(({ atMs }) => atMs > endMs + 2000).length).toBe(0)
+}, 60_000)
+
 test('hints are delivered while an overload lasts', async () => {
   const cluster = await slowRing(3)
   cluster.crash(cyd)
