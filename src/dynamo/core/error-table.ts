@@ -270,7 +270,8 @@ export interface ErrorTable {
   /**
    * `forget` or `signOut` found writes, text, actions or files that may exist only on this device.
    * Nothing was deleted, and `details` has the counts. From `stop` or `leave`, it means that a peer
-   * in memory has ended with such writes, which may be lost.
+   * in memory has ended with such writes, which may be lost. From `sent`, it means that no member
+   * and no mailbox has taken them for 60 seconds. They are kept, and still go out.
    * @remedy Try again when a server can be reached, and retry or discard what `session.problems()`
    * or `peer.refused()` lists. Or pass `force: true` to give this work up. After a `stop`, make the writes again,
    * or run a script with a folder again, which has kept them.

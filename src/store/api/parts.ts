@@ -99,7 +99,7 @@ export interface SentOptions {
    * @default false
    */
   readonly shared?: boolean | undefined
-  /** Ends the wait with `ERR_ABORTED`. */
+  /** Ends the wait with `ERR_ABORTED`, in place of a group's limit of 60 seconds. */
   readonly signal?: AbortSignal | undefined
 }
 
@@ -129,7 +129,9 @@ export interface PartCalls {
    * With `replicas: 'all'`, it waits until a server, such as a group's always-on copy, has all
    * earlier writes of this device. If no other server is known, or the last one has left or was
    * evicted, it waits until another member or a mailbox has them. A mailbox counts only once it
-   * has caught up with the later writes too. Offline that wait has no end, so pass a `signal`.
+   * has caught up with the later writes too. After 60 seconds without progress, that wait fails
+   * with `ERR_UNSENT_WRITES`. The writes are kept, and still go out. With a `signal` or `shared`,
+   * and for a server, there is no such limit.
    *
    * @example await peer.sent({ signal: AbortSignal.timeout(10_000) })
    */

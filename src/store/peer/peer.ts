@@ -366,10 +366,16 @@ export class PublicPeer extends EventTarget implements Peer {
     const signal = reader.signal('signal')
     // The outbox calls actions *dependent* writes. This flag leaves them out of the wait.
     const dependents = reader.boolean('exceptActions', false)
-    const shared = reader.boolean('shared', false)
+    const mustBeShared = reader.boolean('shared', false)
     reader.finish()
     const key = options?.except === undefined ? undefined : keyBytes(options.except)
-    await this.#engineLink.call('sent', { signal }, { key, dependents }, shared)
+    const isBounded = signal === undefined && !mustBeShared
+    await this.#engineLink.call(
+      'sent',
+      { signal },
+      { key, dependents },
+      { mustBeShared, isBounded }
+    )
   }
 
   addPart(part: DevicePart): () => void {

@@ -162,10 +162,14 @@ export class Mailboxes {
     return droppedMailboxes.length === 0 ? {} : { droppedMailboxes }
   }
 
+  get isDownloading(): boolean {
+    return this.#syncs.some(sync => sync.isDownloading)
+  }
+
   /** True while entries arrive, or while no mailbox is synced and one is asked for its news. */
   get isReceiving(): boolean {
     const mayLackNews = this.state !== 'synced'
-    return this.#syncs.some(sync => sync.isDownloading || (mayLackNews && sync.isRechecking))
+    return this.isDownloading || (mayLackNews && this.#syncs.some(sync => sync.isRechecking))
   }
 
   /** True if a mailbox has every write that this device has made in its replica. */

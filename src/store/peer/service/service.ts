@@ -42,7 +42,7 @@ import {
   unsentWrites,
   type RefusalUpdate
 } from '../../sync/outbox/refusals.ts'
-import { untilSent, type NotAwaited } from '../../sync/outbox/sent.ts'
+import { untilSent, type NotAwaited, type SentTerms } from '../../sync/outbox/sent.ts'
 import type { SyncUpdate } from '../../sync/outbox/sync-scopes.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../../sync/requests/batch.ts'
@@ -258,12 +258,9 @@ export function serviceOf(peer: Lifecycle) {
       peer.mustRun()
       return unsentWrites(peer.outbox.entries)
     },
-    /**
-     * Waits until the writes that are in the outbox have been sent, apart from those in `except`.
-     * With `shared`, another member must have them too.
-     */
-    sent: ({ signal }: Caller, except: NotAwaited, shared: boolean) =>
-      untilSent(peer, except, shared, signal),
+    /** Waits until the writes that are in the outbox have been sent, apart from those in `except`. */
+    sent: ({ signal }: Caller, except: NotAwaited, terms: SentTerms) =>
+      untilSent(peer, except, terms, signal),
     refused: (caller: AskedCaller<RefusalUpdate>) =>
       notifying(caller, notify => {
         // Whoever follows the list counts as a listener of the event, so no refusal is logged as

@@ -39,6 +39,14 @@ export class GroupHolders implements Holders {
     return this.#isServer || (this.#hasServers && this.#peer.unshared.areAllOnServer)
   }
 
+  get handedBytes(): number {
+    return this.#peer.moves.progress.give.bytesDone
+  }
+
+  get awaitsServer(): boolean {
+    return !this.#isServer && this.#hasServers
+  }
+
   /**
    * True if a delivered write may have no acknowledgement but this device's own, and so would be
    * lost with its storage. It is false on a server, which is expected to keep its disk.
@@ -77,7 +85,7 @@ export class GroupHolders implements Holders {
     const areOnServer = this.#peer.unshared.checkOfServers(exceptedName)
     const areAtOthers = this.#peer.unshared.checkOfOthers(exceptedName)
     return () => {
-      if (!this.#isServer && this.#hasServers) return areOnServer()
+      if (this.awaitsServer) return areOnServer()
       return !this.#sendsToOthers || areAtOthers()
     }
   }

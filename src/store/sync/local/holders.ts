@@ -21,6 +21,10 @@ export interface Holders {
   readonly areAllShared: boolean
   /** True if a server has every delivered write. */
   readonly areAllOnServer: boolean
+  /** True if `sent()` waits for a server, and false if any member or mailbox will do. */
+  readonly awaitsServer: boolean
+  /** Changes while a full replica hands its copies to other members. */
+  readonly handedBytes: number
   /**
    * True if some delivered write may be on this device alone, which only a full replica allows. If
    * the device's storage is lost now, that write is lost too.

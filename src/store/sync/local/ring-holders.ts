@@ -19,6 +19,8 @@ import { hasServers, servingServers } from '../../engine/driver/servers.ts'
 import type { Holders, KeyScope } from './holders.ts'
 
 export class RingHolders implements Holders {
+  readonly awaitsServer = true
+  readonly handedBytes = 0
   /**
    * Whether the outbox has let go of a write that only this device has acknowledged. Only a full
    * replica (`group-holders.ts`) ever reports that.

@@ -5,10 +5,12 @@
  *
  * Leaving the outbox is not always enough. A peer with a full replica acknowledges its own writes
  * as soon as they are on its own disk. So a second phase waits until those writes have reached a
- * server, or without one another member or a mailbox (`../local/holders.ts`).
+ * server, or without one another member or a mailbox (`../local/holders.ts`). A group may have
+ * nobody online for weeks, so by default that last wait is given up when it makes no progress.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { MailboxStatus } from '../../api/mailbox.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { untilAborted, within } from '../../support/wait.ts'
 import { holdersOf } from '../local/unsent.ts'
@@ -34,10 +36,15 @@ const pollEveryMs = 250
  * for them, and no longer.
  */
 const ownPartMsMax = 5000
+/** How long the wait for a member or a mailbox may go without progress. */
+const stalledMsMax = 60_000
 
 interface SendingPeer {
-  readonly run: Pick<Run, 'clock' | 'connectivity' | 'options' | 'ringPeer'>
+  readonly run: Pick<Run, 'clock' | 'connectivity' | 'options' | 'protocol' | 'ringPeer'>
   readonly outbox: Pick<Outbox, 'dependents' | 'entries'>
+  readonly mailboxes:
+    | { readonly isDownloading: boolean; readonly statuses: readonly MailboxStatus[] }
+    | undefined
   readonly sync: SyncStates
   readonly stopped: AbortSignal
   mustRun(): void
@@ -52,15 +59,24 @@ export interface NotAwaited {
   readonly dependents: boolean
 }
 
+export interface SentTerms {
+  /** Also waits until another member has every write that the outbox is done with. */
+  readonly mustBeShared: boolean
+  /**
+   * True if the wait for a member or a mailbox ends after `stalledMsMax`. The signal cannot tell
+   * that, since a call from another tab always has one.
+   */
+  readonly isBounded: boolean
+}
+
 /**
  * Waits in two phases: until the outbox has sent the writes, and then until the replica's copies
- * are on another peer too. With `mustBeShared`, it also waits until another member has every write
- * that the outbox is done with.
+ * are on another peer too.
  */
 export async function untilSent(
   peer: SendingPeer,
   except: NotAwaited,
-  mustBeShared: boolean,
+  terms: SentTerms,
   signal: AbortSignal | undefined
 ): Promise<void> {
   const { outbox } = peer
@@ -76,6 +92,7 @@ export async function untilSent(
   let onlyPartsLeftSinceMs = clock.monotonicMs()
   // The check of the second phase. It is `undefined` during the first.
   let areOnServer: (() => boolean) | undefined
+  const isStalled = checkOfStall(peer)
   let wake = (): void => undefined
   const unsubscribe = peer.sync.onChange(() => wake())
   try {
@@ -86,11 +103,18 @@ export async function untilSent(
           cause: signal.reason
         })
       // The peer has lost its storage and has restarted. Its new outbox has the remaining writes.
-      if (peer.outbox !== outbox) return await untilSent(peer, except, mustBeShared, signal)
+      if (peer.outbox !== outbox) return await untilSent(peer, except, terms, signal)
       if (!connectivity.isReaching || !areOthersSent()) onlyPartsLeftSinceMs = clock.monotonicMs()
       if (areSent() || clock.monotonicMs() - onlyPartsLeftSinceMs >= ownPartMsMax)
         areOnServer ??= holdersOf(peer.run).checkOfSent(exceptedName)
-      if (areOnServer?.() === true && (!mustBeShared || holdersOf(peer.run).areAllShared)) return
+      const holders = holdersOf(peer.run)
+      if (areOnServer?.() === true && (!terms.mustBeShared || holders.areAllShared)) return
+      if (terms.isBounded && isStalled(areOnServer !== undefined && !holders.awaitsServer))
+        throw new StoreError(
+          'ERR_UNSENT_WRITES',
+          `No member and no mailbox has taken this device's writes for ${stalledMsMax / 1000} seconds. They are kept, and still go out when one can be reached. Call sent() again, or pass a signal to wait longer.`,
+          { outcome: 'indeterminate' }
+        )
       await untilAborted([signal, peer.stopped], () =>
         within(clock, pollEveryMs, done => (wake = done))
       )
@@ -98,5 +122,26 @@ export async function untilSent(
   } finally {
     wake()
     unsubscribe()
+  }
+}
+
+/**
+ * Returns a check to poll, which is true once `isWaiting` has held for `stalledMsMax` without
+ * progress. Only a state that is new counts as progress, so a retry that fails again does not.
+ */
+function checkOfStall(peer: SendingPeer): (isWaiting: boolean) => boolean {
+  const states = new Set<string>()
+  let progressMs = 0
+  return isWaiting => {
+    const { run, mailboxes } = peer
+    const state = [
+      holdersOf(run).handedBytes,
+      mailboxes?.statuses.map(({ bytes }) => bytes),
+      // A device downloads the mailbox's news before it uploads.
+      mailboxes?.isDownloading === true && run.protocol.keys
+    ].join()
+    if (!isWaiting || !states.has(state)) progressMs = run.clock.monotonicMs()
+    states.add(state)
+    return run.clock.monotonicMs() - progressMs >= stalledMsMax
   }
 }

@@ -77,9 +77,23 @@ test('sent() waits for a member in a group without a copy, or once its copy is e
   ben.close()
   await ada.edit('add', 'rope')
   const isRopeSent = await beginSent(ada)
-  expect(await cluster.runUntil(isRopeSent)).toBe(false)
+  expect(await cluster.runUntil(isRopeSent, 50_000)).toBe(false)
   await meet(cluster, ben)
   expect(isRopeSent()).toBe(true)
+})
+
+test('sent() outlasts its minute while a member on a slow line takes the writes', async () => {
+  const { cluster, ada, ben } = await pair()
+  ben.close()
+  await ada.ask(async peer => {
+    for (let page = 0; page < 60; page++) await peer.put(`page ${page}`, null, 'x'.repeat(50_000))
+  })
+  await cluster.run(minuteMs)
+  cluster.network.lines.set(ada.id, { bytesPerMs: 20, distanceMs: 50 })
+  const isSent = await beginSent(ada)
+  await meet(cluster, ben)
+  expect(await cluster.runUntil(isSent, 90_000)).toBe(false)
+  expect(await cluster.runUntil(isSent, 10 * minuteMs)).toBe(true)
 })
 
 test('a retry is durable only once the always-on copy has its write', async () => {
