@@ -4,16 +4,20 @@
 import type { Invite, InviteOptions } from '../store/api/invite.ts'
 import { inviteOf } from '../store/engine/invite/invite.ts'
 import { successorOf } from '../store/peer/derived-invites.ts'
+import { madeHere, type MadeHereOptions } from '../store/support/made-here.ts'
 import { createSecret } from './secret.ts'
 
 /**
  * An invite to a new group, with a new secret. Spread it into the options of `createPeer`, and
- * share it by `inviteLink`. The call contacts no relay.
+ * share it by `inviteLink`. The call contacts no relay. A new device that gets the invite in any
+ * other way, also as JSON, waits for the group's data (see the option `fromLink`).
  *
  * @example const invite = createInvite({ relays: 'https://relay.example' })
  */
 export function createInvite(options: InviteOptions): Invite {
-  return inviteOf(createSecret(), options)
+  const invite = inviteOf(createSecret(), options)
+  const mark: MadeHereOptions = { [madeHere]: invite.cluster }
+  return { ...invite, ...mark }
 }
 
 /**

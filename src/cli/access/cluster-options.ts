@@ -91,12 +91,12 @@ async function givenInvite(invocation: Invocation, terminal: Terminal): Promise<
 }
 
 async function inviteIn(text: string, source: string): Promise<Invite> {
-  const { inviteInLink } = await import('../../store/engine/invite/invite.ts')
+  const { readInvite } = await import('../../store/engine/invite/invite.ts')
   let invite: Invite | undefined
   try {
     // Comment lines are dropped. A comment has a space after its `#`, and a link's fragment has
     // none.
-    invite = inviteInLink(text.replace(/^#[ \t].*/gm, ''))
+    invite = readInvite(text.replace(/^#[ \t].*/gm, ''))
   } catch (error) {
     throw isStoreError(error) ? new StoreError(error.code, `${source}: ${error.message}`) : error
   }

@@ -27,11 +27,6 @@ export interface Invite {
    * group's next link. Only a group with people has this.
    */
   readonly roster?: string
-  /**
-   * `readInvite` sets this. It tells `createPeer` that the group may have data already, which a new
-   * device must wait for.
-   */
-  readonly fromLink?: boolean
 }
 
 /** Options of `createInvite`. */

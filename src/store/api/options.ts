@@ -81,10 +81,10 @@ export interface PeerOptions {
    */
   readonly invited?: boolean | undefined
   /**
-   * A field of an invite, which `readInvite` sets. A new storage then begins as a *newcomer*, for
+   * Says that the group may have data already. A new storage then begins as a *newcomer*, for
    * whom a missing key is `ERR_NOT_KNOWN_YET`, and no list is whole. That ends with her first sync,
    * or when the relay has answered and nobody has data for her.
-   * @default false
+   * @default true for an invite, unless it is spread from the object that `createInvite` has returned
    */
   readonly fromLink?: boolean | undefined
   /**

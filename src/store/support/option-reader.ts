@@ -11,6 +11,7 @@ import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
 import { kindOf, reasonOf, utf8Bytes } from './text.ts'
 import { droppedRelays } from './dropped-relays.ts'
 import { checkLink, formerLinks } from './link-change.ts'
+import { madeHere } from './made-here.ts'
 import { omitsExpiry } from './named-expiry.ts'
 import { networkGate } from './network-gate.ts'
 import { resolutionOption } from './resolution-option.ts'
@@ -24,6 +25,7 @@ const privateOptions: readonly symbol[] = [
   startsFrozen,
   networkGate,
   droppedRelays,
+  madeHere,
   formerLinks,
   checkLink
 ]

@@ -391,7 +391,7 @@ test('a successor that nobody has confirmed does not take the place of the real 
   const real = newInvite()
   const madeUp = await join(page, replaceInvite(real))
   const joined = await join(page, real)
-  expect(joined.invite).toEqual(real)
+  expect(linkOf(joined.invite)).toBe(linkOf(real))
   expect(joined.id).not.toBe(madeUp.id)
   expect(await join(page, readOnlyInvite(real))).toMatchObject({ id: joined.id })
 })

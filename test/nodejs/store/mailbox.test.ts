@@ -153,3 +153,34 @@ test('an implied mailbox that the relay does not keep is no problem, and nobody 
   expect(warnings).toEqual([])
   await ada.stop({ discard: true })
 })
+
+const viaJson = (invite: Invite): Invite => JSON.parse(JSON.stringify(invite)) as Invite
+const fillName = (peer: Peer) =>
+  peer.update('name', ([old]) => old ?? 'New list', { timeoutMs: 500 })
+
+test('a device that gets an invite as JSON is a newcomer, and its maker is none', async () => {
+  const mailboxes = await temporaryFolder()
+  const relay = await startRelay({ port: 0, mailboxes })
+  const invite = today.createInvite({ relays: relay.url })
+  await relay.stop()
+  const ada = await visit(invite, await temporaryFolder())
+  await ada.update('name', () => 'Wedding')
+  const ben = await visit(viaJson(invite), await temporaryFolder())
+  await expect(fillName(ben)).rejects.toMatchObject({ code: 'ERR_NOT_KNOWN_YET' })
+
+  const port = Number(new URL(relay.url).port)
+  await inviteAt(startRelay({ port, mailboxes }))
+  await reads(ben, 'name', 'Wedding')
+  await Promise.all([ada, ben].map(leaveSynced))
+})
+
+test.each([
+  ['keeps mailboxes', newGroup],
+  ['keeps none', () => inviteAt(startRelay({ port: 0 }))]
+])('a group whose peers all come from JSON begins at a relay that %s', async (_what, made) => {
+  const options = { ...viaJson(await made()), storage: 'memory' }
+  const ada = await start(options)
+  await fillName(ada)
+  await reads(await start(options), 'name', 'New list')
+  await ada.sent()
+})

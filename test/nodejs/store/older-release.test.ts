@@ -46,7 +46,8 @@ const textOf = async (peer: Peer, key: string): Promise<string> =>
 async function newGroup(): Promise<today.Invite> {
   const relay = await startRelay({ port: 0 })
   onTestFinished(() => relay.stop())
-  return today.createInvite({ relays: relay.url })
+  // An older release gets an invite by a link, which has none of today's private options.
+  return structuredClone(today.createInvite({ relays: relay.url }))
 }
 
 test('a client of 0.8.0 is told to upgrade, and its unsent writes arrive once it has', async () => {

@@ -4,12 +4,7 @@ import { inspect } from 'node:util'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createInvite, replaceInvite } from '../../../src/platforms/invite.ts'
 import type { InviteOptions } from '../../../src/store/api/invite.ts'
-import {
-  inviteLink,
-  inviteOf,
-  inviteInLink,
-  readInvite
-} from '../../../src/store/engine/invite/invite.ts'
+import { inviteLink, inviteOf, readInvite } from '../../../src/store/engine/invite/invite.ts'
 import { readNamedInvite } from '../../../src/store/engine/invite/named-invite.ts'
 import { readOnlyInvite } from '../../../src/store/peer/read-only-invite.ts'
 import { isReadOnly, supersedes } from '../../../src/store/peer/derived-invites.ts'
@@ -44,13 +39,13 @@ function forged(fields: Readonly<Record<'secret' | 'relay' | 'replicas', string>
 test('a link has the whole invite in its fragment', () => {
   expect(link).toBe(page + fragment)
   for (const given of [link, new URL(link), fragment, fragment.slice(1)])
-    expect(inviteInLink(given)).toEqual(invite)
-  expect(inviteInLink(inviteLink('', createInvite({ relays, replicas: 5 })))?.replicas).toBe(5)
+    expect(readInvite(given)).toEqual(invite)
+  expect(readInvite(inviteLink('', createInvite({ relays, replicas: 5 })))?.replicas).toBe(5)
 })
 
 test('a link that was sent once keeps its cluster, which names the storage', () => {
   const sent = `#secret=${secret}&relay=https%3A%2F%2Frelay.example&replicas=all&check=be53f9bf`
-  expect(inviteInLink(sent)).toEqual({
+  expect(readInvite(sent)).toEqual({
     cluster: 'group-8d8c9015df2a63521c2b5e2e616675e4',
     secret,
     relays: ['https://relay.example'],
@@ -59,18 +54,18 @@ test('a link that was sent once keeps its cluster, which names the storage', () 
 })
 
 test('a route of the app in the fragment is no invite', () => {
-  expect(inviteInLink('#/view?zoom=1&cluster=3')).toBeUndefined()
+  expect(readInvite('#/view?zoom=1&cluster=3')).toBeUndefined()
 })
 
 test('each new invite has a cluster of its own, and keeps it at another relay', () => {
   expect(createInvite({ relays }).cluster).not.toBe(createInvite({ relays }).cluster)
   const moved = { ...invite, relays: ['https://new.example'] }
-  expect(inviteInLink(inviteLink(page, moved))).toEqual(moved)
+  expect(readInvite(inviteLink(page, moved))).toEqual(moved)
 })
 
 test.each(['', '#', '#top', '#/lists?check=1&relay=2', page, `${page}&secret=1`])(
   '%j has no invite',
-  text => expect(inviteInLink(text)).toBeUndefined()
+  text => expect(readInvite(text)).toBeUndefined()
 )
 
 test('a link is the same after a sentence, a mail program or a messenger has changed it', () => {
@@ -80,7 +75,7 @@ test('a link is the same after a sentence, a mail program or a messenger has cha
   const ended = ['.', ').', '%3E', '%E2%80%9D', '/', '&utm_source=mail'].map(end => link + end)
   const others = [`<${link}>`, `"${link}"`, link.replaceAll('&', '&amp;'), decodeURIComponent(link)]
   for (const text of [...wrapped, ...ended, ...others])
-    expect(inviteInLink(text), text).toEqual(invite)
+    expect(readInvite(text), text).toEqual(invite)
 })
 
 test('a link is refused wherever it was cut, and whichever character is wrong or missing', () => {
@@ -110,7 +105,7 @@ test("a link cannot name another group's storage, or a path", () => {
 
 test('a right checksum does not excuse a wrong field', () => {
   const fields = { secret, relay: 'https://relay.example', replicas: 'all' }
-  expect(inviteInLink(forged(fields))?.cluster).toBe(invite.cluster)
+  expect(readInvite(forged(fields))?.cluster).toBe(invite.cluster)
   for (const wrong of [
     { secret: '' },
     { secret: 'password' },
@@ -152,12 +147,12 @@ test('each kind of link is whole behind a hash router, and before a tracker', ()
   for (const each of [invite, readOnlyInvite(invite), replaceInvite(invite)]) {
     const fields = new URLSearchParams(inviteLink('', each).slice(1))
     for (const text of routes.flatMap(route => ends.map(end => route + fields.toString() + end)))
-      expect(inviteInLink(`${page}#${text}`), text).toEqual(each)
+      expect(readInvite(`${page}#${text}`), text).toEqual(each)
     expectRefused(`#/list?${fields.toString().slice(0, 50)}`)
     fields.sort()
-    expect(inviteInLink(`#/list?${fields.toString()}?utm_source=mail`)).toEqual(each)
+    expect(readInvite(`#/list?${fields.toString()}?utm_source=mail`)).toEqual(each)
   }
-  expect(inviteInLink(`#/login?secret=${secret}`)).toBeUndefined()
+  expect(readInvite(`#/login?secret=${secret}`)).toBeUndefined()
   const named = { cluster: 'shop', secret, join: [`/dns4/a.example/p2p/${'b'.repeat(50)}`] }
   expect(readNamedInvite(`${inviteLink(page, named).replace('#', '#/list?')}?utm=a`)).toEqual(named)
 })
@@ -213,7 +208,7 @@ test('an old browser reads a good link, and is told that it is too old', () => {
   expect(checkBrowser).toThrow('Firefox 126')
   vi.stubGlobal('IDBFactory', undefined)
   vi.stubGlobal('URL', Object.assign(class extends URL {}, { canParse: undefined }))
-  expect([inviteInLink(''), inviteInLink(link)]).toEqual([undefined, invite])
+  expect([readInvite(''), readInvite(link)]).toEqual([undefined, invite])
   expect(checkBrowser).toThrow('This browser is too old')
 })
 
@@ -228,7 +223,7 @@ test.each([invite, readOnlyInvite(invite), replaceInvite(invite)])(
       `Room #4: [${whole}](${whole}) Tea & cake?`,
       whole.replace('#', `#/join?${own}&`)
     ]
-    for (const text of texts) expect(inviteInLink(text), text).toEqual(each)
+    for (const text of texts) expect(readInvite(text), text).toEqual(each)
     expectRefused(`${whole.slice(0, -1)} see you at six`)
   }
 )
@@ -239,7 +234,7 @@ test("a damaged field of a replaced link does not pass for the app's own", () =>
 })
 
 test("an app's own roster does no harm in a link", () => {
-  expect(inviteInLink(`${inviteLink(page, invite)}&roster=juniors`)).toEqual(invite)
+  expect(readInvite(`${inviteLink(page, invite)}&roster=juniors`)).toEqual(invite)
 })
 
 test.each<object>([{ roster: ['Ada', 'Ben'] }, { roster: 'seniors' }])(
@@ -248,9 +243,3 @@ test.each<object>([{ roster: ['Ada', 'Ben'] }, { roster: 'seniors' }])(
     expect(() => inviteLink(page, { ...invite, ...team })).toThrow(/roster.*another name/)
   }
 )
-
-test('an invite that is read from a link says so, and gives the same link again', () => {
-  const read = readInvite(inviteLink(page, invite)) ?? expect.unreachable()
-  expect(read).toEqual({ ...invite, fromLink: true })
-  expect(inviteLink(page, read)).toBe(inviteLink(page, invite))
-})

@@ -31,7 +31,7 @@ import type {
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { People } from '../../api/people.ts'
-import { inviteInLink } from '../../../store/engine/invite/invite.ts'
+import { checkedInvite, readInvite } from '../../../store/engine/invite/invite.ts'
 import { inviteError, isInvitationLink } from '../../../store/engine/invite/link-fields.ts'
 import { isReadOnly, supersedes } from '../../../store/peer/derived-invites.ts'
 import {
@@ -160,7 +160,9 @@ export class DeviceGroups implements InnerGroups {
   async create(options?: CreateGroupOptions): Promise<Group> {
     new OptionReader('create options', options, ['name', 'relays']).finish()
     const name = checkedName(options?.name ?? '')
-    const invite = createInvite({ relays: options?.relays ?? this.#options.relays ?? [] })
+    const relays = options?.relays ?? this.#options.relays ?? []
+    // The record says who the founder is, so the invite keeps only the fields of its link.
+    const invite = checkedInvite('create', createInvite({ relays }))
     return this.#groupOf(
       await this.#write(records =>
         this.#withOwner({ ...newRecord(records, invite, this.#records.app), name, isFounder: true })
@@ -171,7 +173,7 @@ export class DeviceGroups implements InnerGroups {
   async join(link: string | URL, options?: JoinGroupOptions): Promise<Group | undefined> {
     new OptionReader('join options', options, ['confirmReplacement', 'confirmRelays']).finish()
     if (isInvitationLink(link)) return this.#joinByInvitation(link, options)
-    const invite = inviteInLink(link)
+    const invite = readInvite(link)
     if (invite === undefined) return undefined
     if (invite.replicas !== 'all')
       throw inviteError("is not for a group with replicas: 'all'. Open it with createPeer.")

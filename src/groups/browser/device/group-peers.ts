@@ -204,7 +204,6 @@ export class GroupPeers {
     return {
       ...this.#optionsOf(record, record.invite, storageLinkOf(record)),
       founder: record.isFounder,
-      fromLink: true,
       invited: !record.isFounder && hasFounder,
       [droppedRelays]: this.droppedRelaysOf(record),
       // The peer calls this when it finds another tab at a different link. It makes all tabs read

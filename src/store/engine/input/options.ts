@@ -32,6 +32,7 @@ import { relaysOption } from './relays.ts'
 import type { TicketSource } from '../../api/access.ts'
 import { droppedRelays, type DroppedRelaysOptions } from '../../support/dropped-relays.ts'
 import { formerLinks, type FormerLink, type LinkChangeOptions } from '../../support/link-change.ts'
+import { madeHere, type MadeHereOptions } from '../../support/made-here.ts'
 import { networkGate, type GatedOptions, type NetworkGate } from '../../support/network-gate.ts'
 import { consoleLogger } from '../../support/console-logger.ts'
 import { OptionReader } from '../../support/option-reader.ts'
@@ -187,9 +188,10 @@ export function checkPeerOptions(
   // Other peers should not wait for a peer that loses its data on exit.
   const keepsData = reader.get('storage') !== 'memory'
   const durable = reader.boolean('durable', keepsData && defaults.durable)
-  const fromLink = reader.boolean('fromLink', false)
+  const cluster = reader.text('cluster', 'unnamed', nameBytesMax)
+  const fromLink = reader.boolean('fromLink', isReceivedInvite(options, cluster, secrets))
   const given: CheckedPeerOptions = {
-    cluster: reader.text('cluster', 'unnamed', nameBytesMax),
+    cluster,
     firstCluster: reader.text('firstCluster', '', nameBytesMax),
     gate: (options as GatedOptions | undefined)?.[networkGate],
     formerLinks: (options as LinkChangeOptions | undefined)?.[formerLinks],
@@ -263,8 +265,17 @@ function canUseMailbox(options: CheckedPeerOptions): boolean {
 /** Only an invite implies a mailbox. Servers that merely meet at a relay leave no data there. */
 function usesMailbox(options: CheckedPeerOptions): boolean {
   if (!options.isMailboxOptional) return options.mailbox
-  const { cluster, secrets } = options
-  return canUseMailbox(options) && secrets.some(secret => inviteClusterOf(secret) === cluster)
+  return canUseMailbox(options) && isInvite(options)
+}
+
+function isInvite({ cluster, secrets }: Pick<CheckedPeerOptions, 'cluster' | 'secrets'>): boolean {
+  return secrets.some(secret => inviteClusterOf(secret) === cluster)
+}
+
+/** True for an invite that may be older than this process. A read-only one always is. */
+function isReceivedInvite(options: unknown, cluster: string, secrets: readonly string[]): boolean {
+  const isMadeHere = (options as MadeHereOptions | undefined)?.[madeHere] === cluster
+  return isReadOnlySecret(secrets[0]) || (isInvite({ cluster, secrets }) && !isMadeHere)
 }
 
 function checkMailbox(reader: OptionReader, options: CheckedPeerOptions): void {

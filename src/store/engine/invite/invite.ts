@@ -81,14 +81,6 @@ export function inviteOf(secret: string, options: InviteOptions): Invite {
  * @example const invite = readInvite(location.hash) ?? createInvite({ relays: 'https://relay.example' })
  */
 export function readInvite(link: string | URL): Invite | undefined {
-  const invite = inviteInLink(link)
-  return invite && { ...invite, fromLink: true }
-}
-
-/**
- * As {@link readInvite}, but with only the fields that the link has, for a caller who stores them.
- */
-export function inviteInLink(link: string | URL): Invite | undefined {
   const fragment = fragmentOf(link)
   // A pasted link may have a hash router's route before its fields, or may be repeated. So the
   // fragment is parsed in three ways: as it is, without the route, and without repeats too. The

@@ -1,5 +1,6 @@
 /**
- * Decides when a *newcomer*, a device that has joined a group by a link, knows the group's data.
+ * Decides when a *newcomer*, a device that has joined a group by a link or another copy of
+ * its invite, knows the group's data.
  *
  * Say that Ben opens Ada's link in a tunnel. His replica is empty, but the group is not. If a read
  * told his app that there are no settings, the app would write its defaults over Ada's. So until

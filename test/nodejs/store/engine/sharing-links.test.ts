@@ -95,7 +95,14 @@ test('the keys of a read-only link open neither the ring nor the mailbox for wri
   // 0.7.0 stands for a modified page: it knows no viewers, so it dials with that secret.
   const ada = await start({ ...(await device(invite)), listen: ['/ip4/127.0.0.1/tcp/0'] })
   const join = ada.status().addresses.filter(address => !address.includes('p2p-circuit'))
-  const modified = { ...invite, secret, relays: [], listen: [], join, storage: 'memory' }
+  const modified = {
+    ...structuredClone(invite),
+    secret,
+    relays: [],
+    listen: [],
+    join,
+    storage: 'memory'
+  }
   await expect(start({ ...modified, timeoutMs: 60_000 }, await release070())).rejects.toMatchObject(
     {
       code: 'ERR_NOT_ADMITTED'

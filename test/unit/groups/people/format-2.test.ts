@@ -5,7 +5,7 @@
 import { describe, expect, test } from 'vitest'
 import { PeopleWorld } from '../../../stories/people/people-world.ts'
 import type { Invite } from '../../../../src/store/api/invite.ts'
-import { inviteInLink } from '../../../../src/store/engine/invite/invite.ts'
+import { readInvite } from '../../../../src/store/engine/invite/invite.ts'
 import {
   invitationLinkOf,
   readInvitationLink
@@ -34,7 +34,7 @@ import vectors from './format-2.json' with { type: 'json' }
 
 const { keys, invitation, rosterSegments, sameAs } = vectors
 const [roster, amendment] = [vectors.roster as RosterTwo, vectors.amendment as RosterTwo]
-const [first, next] = [inviteInLink(vectors.link) as Invite, vectors.next as Invite]
+const [first, next] = [readInvite(vectors.link) as Invite, vectors.next as Invite]
 const relay = 'https://relay.example'
 const states = [invitation.offer, invitation.claim, invitation.ending]
 const offer = invitation.offer.document as Offer

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest'
 import { fromHex, toHex } from '../../../../src/dynamo/core/bytes/bytes.ts'
 import { PeopleWorld } from '../../../stories/people/people-world.ts'
 import type { Invite } from '../../../../src/store/api/invite.ts'
-import { inviteLink, inviteInLink } from '../../../../src/store/engine/invite/invite.ts'
+import { inviteLink, readInvite } from '../../../../src/store/engine/invite/invite.ts'
 import { hpkeOpen, hpkeSeal } from '../../../../src/groups/people/keys/hpke.ts'
 import { keyPairOf, unseal } from '../../../../src/groups/people/keys/person-key.ts'
 import { checkRoster } from '../../../../src/groups/people/rosters/roster-sync.ts'
@@ -51,7 +51,7 @@ test("a device link, a keyring and a roster of format 1 lead to the group's next
   await store(vectors.keyring.keyrings[0]?.id, vectors.keyringSegment)
   const device = world.newDevice()
   await world.settled(device.person.linkDevice(vectors.deviceLink, { confirm: () => true }))
-  expect(device.group).toMatchObject({ name: 'Flat', invite: inviteInLink(vectors.link) })
+  expect(device.group).toMatchObject({ name: 'Flat', invite: readInvite(vectors.link) })
   const { group } = await world.settled(checkRoster(device.app.host, device.group.id))
   expect(group.invite).toEqual(vectors.next)
 })
@@ -64,7 +64,7 @@ test('a roster may have further fields, but no later format', () => {
 
 test("a link has its roster under a checksum, beside an app's own field of that name", () => {
   expect(
-    inviteLink('https://app.example/', inviteInLink(`${vectors.link}&roster=monday`) as Invite)
+    inviteLink('https://app.example/', readInvite(`${vectors.link}&roster=monday`) as Invite)
   ).toBe(vectors.link)
-  expect(() => inviteInLink(vectors.link.replace('roster=d7', 'roster=d8'))).toThrow(/damaged/)
+  expect(() => readInvite(vectors.link.replace('roster=d7', 'roster=d8'))).toThrow(/damaged/)
 })
