@@ -80,8 +80,9 @@ export interface GroupsOptions {
   readonly relays?: string | readonly string[] | undefined
   /**
    * After a relay has left `relays`, a device that has synced there goes on reading it for 90 days,
-   * and copies its edits and files to the present relays. Name it here to end that at once, as when
-   * it has fallen into other hands. A file that only this relay has is then lost.
+   * and copies its edits and files to the present relays. So it does with a link's relay, when an
+   * app first names `relays`. Name a relay here to end that at once, as when it has fallen into
+   * other hands. A file that only this relay has is then lost.
    * @default none
    */
   readonly blockedRelays?: string | readonly string[] | undefined

@@ -492,6 +492,21 @@ test('edits and photos follow an app that replaces its relay, which gets nothing
   expect(await lookAt(cy, 'tea', 'cake', 'jam')).toEqual(['whole', 'whole', 'whole'])
 })
 
+test("edits and photos at a link's relay follow an app that first names its own", async () => {
+  const [old, next] = [await newRelay(), await newRelay()]
+  const { ada, invite } = await founder(old.url)
+  const ben = await device(invite)
+  await send(ben, 'tea')
+  // Ada never comes back, so only Ben can fetch her last edit.
+  await send(ada, 'cake')
+  await ben.goto(`${site.url}?relay=${next.url}`)
+  expect(await sync(ben)).toEqual([])
+  expect(await missingWithout(ben, old.url)).toEqual([])
+  await old.stop()
+  const cy = await device(invite, `?relay=${next.url}`)
+  expect(await lookAt(cy, 'tea', 'cake')).toEqual(['whole', 'whole'])
+})
+
 test('a dropped relay that is silent holds nothing up, and is given up after 90 days', async () => {
   const { old, next, ben, askedAtOld, warnings, deploy } = await afterReplacingRelay()
   await old.stop()

@@ -6,6 +6,10 @@
  *
  * One complete copy does not end the reading. Cy's phone may run its cached build of the app once
  * more, and write to the old relay after that copy.
+ *
+ * An app that first names `relays` drops those that links have chosen, and these are read too. The
+ * group's edits may be only there. Only a relay at which this device has synced counts, so one that
+ * its user has declined (`relay-consent.ts`) is never contacted.
  */
 import type { OptionReader } from '../../../store/support/option-reader.ts'
 import { urlOf } from '../../../store/support/text.ts'
