@@ -14,7 +14,7 @@ import type { Access } from './access.ts'
 import { changesPages, rangePages } from '../../platforms/nodejs/control/list-pages.ts'
 import { getMany, putMany } from '../../platforms/nodejs/control/many-keys.ts'
 import { ringTools } from '../../platforms/nodejs/control/ring-tools.ts'
-import type { ClusterOptions } from './cluster-options.ts'
+import { alwaysOnCopyRemedy, type ClusterOptions } from './cluster-options.ts'
 import { timerDelay } from './timer-delay.ts'
 import type { Invocation } from '../shell/invocation/command.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
@@ -248,7 +248,9 @@ function noAnswerError(
 ): StoreError {
   const join = [...peers, ...relays]
   const question =
-    relays.length === 0 ? 'Is one running there?' : 'Is a member online, and is the relay running?'
+    relays.length === 0
+      ? 'Is one running there?'
+      : `Is a member online, and is the relay running? A command does not read a group's mailbox. ${alwaysOnCopyRemedy}`
   return new StoreError(
     'ERR_NETWORK',
     `No peer answered within ${timeoutMs} ms at ${join.join(', ')}. ${question}`,

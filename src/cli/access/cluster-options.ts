@@ -8,6 +8,9 @@ import type { Terminal } from '../shell/terminal/terminal.ts'
 import { credentialOptions, readPrivateFile } from './secrets.ts'
 
 const inviteVariable = 'DYNAMESH_INVITE'
+/** What to do when a command finds nobody in a group who can answer it. */
+export const alwaysOnCopyRemedy =
+  'Run an always-on copy with "dynamesh start --invite-file FILE --data FOLDER", which gets the data from the mailbox, and give this command --data FOLDER.'
 /** The flags that would contradict an invite. */
 const SET_BY_INVITE = [
   'cluster',

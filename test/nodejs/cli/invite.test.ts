@@ -137,3 +137,35 @@ test.each([
   expect(stderr).toMatch(why)
   expect(text + stderr).not.toContain(invite.secret)
 })
+
+test('an export from a group without an always-on copy says how to start one, and that works', async () => {
+  const group = createInvite({ relays: relay.url })
+  const phone = await createPeer({ ...group, storage: 'memory' })
+  onTestFinished(() => phone.stop({ discard: true }))
+  await phone.put(['notes', 'door'], null, 'blue')
+  const file = saved('phones.link', inviteLink('https://list.example/', group))
+  const exported = (...more: string[]) => runCommand(['export', '--list', 'notes', ...more])
+  const remedy = /always-on copy.*dynamesh start --invite-file.*--data/s
+  expect((await exported('--invite-file', file, '--timeout', '1m')).stderr).toMatch(remedy)
+  await until(() => phone.group().snapshot().isInMailbox)
+  await phone.stop()
+  expect((await exported('--invite-file', file, '--timeout', '1s')).stderr).toMatch(remedy)
+
+  const data = join(folder, 'for-export')
+  const copy = new RunningProgram(['start', '--invite-file', file, '--data', data])
+  onTestFinished(async () => void (await copy.stop()))
+  await copy.event(line => line.event === 'ready')
+  await until(async () => (await exported('--data', data)).text.includes('blue'))
+}, 240_000)
+
+test('a copy that has not got the data of its group exports nothing, and fails', async () => {
+  const gone = await startRelay({ port: 0, host: '127.0.0.1' })
+  await gone.stop()
+  const file = saved('gone.link', inviteLink('', createInvite({ relays: gone.url })))
+  const data = join(folder, 'early')
+  const copy = new RunningProgram(['start', '--invite-file', file, '--data', data])
+  onTestFinished(async () => void (await copy.stop()))
+  await copy.event(line => line.event === 'ready')
+  const { stderr } = await runCommand(['export', '--collection', 'notes', '--data', data])
+  expect(stderr).toContain('ERR_NOT_KNOWN_YET')
+}, 240_000)

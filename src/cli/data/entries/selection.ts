@@ -13,6 +13,7 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import { itemKey, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { Access } from '../../access/access.ts'
+import { alwaysOnCopyRemedy } from '../../access/cluster-options.ts'
 import { usageError } from '../../shell/invocation/arguments.ts'
 import type { Flags, Invocation } from '../../shell/invocation/command.ts'
 import { listOfParts, partsOfList } from '../model/list-name.ts'
@@ -171,13 +172,23 @@ export async function* selectedLists(
   let after: string | undefined
   do {
     const { names, next, isWhole } = await access.lists(after, signal)
-    if (!isWhole) throw ownersAwayError()
+    if (!isWhole) throw await unlistedError(access)
     // An address list is the library's own, with the forwarding addresses of moved entries.
     yield* names.filter(
       name => !isAddressList(name) && selection.has(listAndIdOf(someKeyOf(name))[0] ?? '')
     )
     after = next
   } while (after !== undefined)
+}
+
+/** Only servers are asked for the names of the lists, and a group of phones has none. */
+async function unlistedError(access: Access): Promise<StoreError> {
+  const members = await access.members()
+  if (members.some(({ durable, status }) => durable && status === 'up')) return ownersAwayError()
+  return new StoreError(
+    'ERR_NOT_KNOWN_YET',
+    `Only a server can name the lists, and these members have none. ${alwaysOnCopyRemedy}`
+  )
 }
 
 /**

@@ -66,7 +66,11 @@ export async function storedNames(
   // far.
   const complete = nameEnds.filter(end => next === undefined || compareBytes(end, next) <= 0)
   const isPastPlainKeys = next !== undefined && compareBytes(next, beforeLists) > 0
-  const covered = new Set([...replies.keys()].flatMap(member => serving.partitionsOf(member)))
+  // A full replica that still waits for its group's data knows only some of the names.
+  const { firstSync, isNewcomer = false } = run.protocol.syncProgress
+  const lacksData = isNewcomer || firstSync === 'partial'
+  const knowing = [...replies.keys()].filter(member => !lacksData || member !== peer.peerId)
+  const covered = new Set(knowing.flatMap(member => serving.partitionsOf(member)))
   return {
     names:
       kind === 'lists'
