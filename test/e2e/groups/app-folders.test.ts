@@ -156,6 +156,24 @@ test('a group that 0.10.0 has stored stays in each folder, also after a write', 
   expect([await names(shop), await names(trips)]).toEqual([['New', 'Old'], ['Old']])
 })
 
+test('a record that 0.11.0 has stored keeps its folders, and its dropped relay for 90 days', async () => {
+  const open = await newDevice()
+  const [shop, trips] = [await open('/shop/'), await open('/trips/')]
+  // Only the ports differ between runs.
+  const record = `{"id":"5f1c0a9be2d34477","name":"Flat","invite":{"cluster":"group-8d8c9015df2a63521c2b5e2e616675e4","secret":"k7mqp-x2vr9-hd4tn-8wzbe-c5yfj","relays":["${site}/old"],"replicas":"all"},"movingFrom":[],"isFounder":true,"hasNews":false,"lastUse":1,"folders":["${site}/shop/"],"syncedRelays":["${relay.url}"],"droppedRelays":[{"url":"${site}/old","sinceWallMs":1799000000000}]}`
+  const database = `{"name":"dynamesh-groups","version":1,"keyPaths":{"groups":"id"},"stores":{"groups":[["5f1c0a9be2d34477",${record}]]}}`
+  await shop.evaluate(json => appTab.loadDatabases([JSON.parse(json) as never]), database)
+  expect([await names(shop), await names(trips)]).toEqual([['Flat'], []])
+  const droppedOnDay = async (day: number) => {
+    await shop.clock.setSystemTime(1_799_000_000_000 + day * 86_400_000)
+    return shop.evaluate(async relays => {
+      await using peer = await appTab.openGroups({ relays }).open('5f1c0a9be2d34477')
+      return peer.status().droppedMailboxes?.map(({ url }) => url)
+    }, relay.url)
+  }
+  expect([await droppedOnDay(89), await droppedOnDay(91)]).toEqual([[`${site}/old`], []])
+})
+
 test('a device link brings each group to its own folder, or to the new domain of its app', async () => {
   const [phone, laptop] = [await newDevice(), await newDevice()]
   const shop = await phone('/shop/')

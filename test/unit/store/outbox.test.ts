@@ -8,7 +8,7 @@ import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
 import { nothingSeen } from '../../../src/dynamo/core/versions/record.ts'
 import { Entries } from '../../../src/store/sync/outbox/entries.ts'
 import { OutboxEntry } from '../../../src/store/sync/outbox/entry.ts'
-import { entryKey } from '../../../src/store/sync/outbox/entry-row.ts'
+import { decodeEntry, entryKey } from '../../../src/store/sync/outbox/entry-row.ts'
 import { Refused, Waiting } from '../../../src/store/sync/outbox/entry-state.ts'
 import { Invariants } from '../../../src/store/sync/outbox/invariants.ts'
 import { OutboxRows } from '../../../src/store/sync/outbox/outbox-rows.ts'
@@ -63,4 +63,21 @@ test('an entry that replaces its own replacement keeps its row', async () => {
   const written = vi.spyOn(storage, 'write')
   await rows.save(first)
   expect(written.mock.calls).toMatchObject([[[{ type: 'put', key: entryKey(first) }]]])
+})
+
+test('a refused row of 0.11.0 says which actions rely on its write', () => {
+  const key = Uint8Array.from(Buffer.from('6f000000000001', 'hex'))
+  const value = Uint8Array.from(
+    Buffer.from(
+      '0a046361727412020a001a037465612210aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa38808c86e6ad34480458016802700378fb8c86e6ad348001c88f86e6ad34',
+      'hex'
+    )
+  )
+  expect(decodeEntry({ key, value })).toMatchObject({
+    stage: 'refused',
+    rank: 2,
+    batch: 3,
+    madeAfter: 1_799_000_000_123,
+    refusedAfter: 1_799_000_000_456
+  })
 })

@@ -41,7 +41,7 @@ async function app() {
   const collections = checkedRules(model).model?.collections ?? new Map<never, never>()
   const trash = new FileTrash({ peer: mesh.peer, namesUnder, collections, files: mesh.files })
   const sweepOnDay = (day: number) => trash.sweep(Date.now() + day * 86_400_000)
-  return { mesh, files, tasks, archive, add, unsent, settled, stored, sweepOnDay }
+  return { mesh, files, tasks, archive, add, unsent, settled, stored, trash, sweepOnDay }
 }
 
 test('a deleted file goes after 30 days, unless an entry or a conflict refers to it', async () => {
@@ -102,4 +102,18 @@ test("a user's erasure does not wait for her deleted files, also in a team that 
   await mesh.users.erase('ada')
   expect(await stored()).toEqual(new Set([photo.path]))
   expect((await mesh.peer.range(reservedKeys.fileTrash)).entries).toEqual([])
+})
+
+test('a mark that 0.11.0 has stored is found by its user, and is due after 30 days', async () => {
+  const { mesh, trash } = await app()
+  await mesh.peer.put(
+    ['@file-trash.1', '7mahrr15t5yuikhy9ql-4g6abnqsdg4lfiptitu'],
+    null,
+    '{"path":"ada/tasks_3aflat/b586989d2c98018061a471049cb484f0","deletedAt":1799502135480}'
+  )
+  const dueMs = 1_799_502_135_480 + 30 * 86_400_000
+  await trash.sweep(dueMs - 1)
+  expect(await trash.pathsOf('ada')).toEqual(['ada/tasks_3aflat/b586989d2c98018061a471049cb484f0'])
+  await trash.sweep(dueMs)
+  expect(await trash.pathsOf('ada')).toEqual([])
 })

@@ -1,6 +1,7 @@
 /** A deploy cannot take a role away from its members unnoticed. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { mustKeepRolesInUse } from '../../../../src/app/members/dropped-roles.ts'
 import { startServer } from '../../../../src/entry/server.ts'
 import type { TeamRules } from '../../../../src/entry/teams.ts'
 import { errorOf, temporaryFolder } from '../../../setup/peers.ts'
@@ -43,4 +44,18 @@ test('a rollback starts, although a member has a role of the later deploy', asyn
   const team = await (await deploy({ admin: manages })).found('ada', 'Flat')
   await (await deploy({ admin: manages, viewer: { tasks: 'read' } })).add(team, 'ben', 'viewer')
   expect(await (await deploy({ admin: manages })).roleOf(team, 'ben')).toBe('viewer')
+})
+
+test('the roles that 0.11.0 has stored as passed are not checked again', async () => {
+  const data = join(await temporaryFolder(), 'data')
+  const options = { cluster, data, startAnew: true, login: () => undefined, peer: smallRing }
+  const mesh = await startServer({ ...options, teams: { roles: { admin: manages } } })
+  onTestFinished(() => mesh.stop())
+  await mesh.teams.found('ada', 'Flat')
+  const rollBack = () =>
+    mustKeepRolesInUse(mesh.peer, { roles: { owner: manages, guest: {} } }, expect.unreachable)
+  await expect(rollBack()).rejects.toMatchObject({ code: 'ERR_OPTIONS' })
+  const stored = String.raw`[1,[["frF9LC.myoh3rqfAF7M",1]],[[],[["+\"0jfcbivzubv3dldrtac\"",[[["frF9LC.myoh3rqfAF7M",1,0,"0"]],[]]]]]]`
+  await mesh.peer.update(['@model-fields.1', 'roles'], () => stored)
+  await expect(rollBack()).resolves.toBeUndefined()
 })

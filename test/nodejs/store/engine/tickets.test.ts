@@ -274,6 +274,21 @@ test("Ada's unsent write waits for her, whoever logs in on her storage meanwhile
   expect((await server.get('list/tea')).texts).toEqual(['of Ada'])
 })
 
+test('a storage in which 0.11.0 has noted Ada as its user serves only her', async () => {
+  const storage = memoryStorage()
+  const visit = (user?: string) =>
+    startPeer({ authority, storage, durable: false, ticket: ticketFor(() => user) })
+  await (await visit()).stop()
+  await storage.open()
+  const value = Uint8Array.from(
+    Buffer.from('fdee430d40bd57deeac186cd9790033d0f06f909a8806e7ce6e717ab7c7d5029', 'hex')
+  )
+  await storage.write([{ type: 'put', key: keyBytes('mticket-user/1'), value }])
+  await storage.close()
+  await expect(visit('ben')).rejects.toMatchObject(ofAnotherUser)
+  expect((await visit('ada')).stopped().snapshot()).toBeUndefined()
+})
+
 test("a visitor may log in as Ada, and Ben's login then stops her peer", async () => {
   let user: string | undefined
   const peer = await startPeer({ authority, durable: false, ticket: ticketFor(() => user) })
