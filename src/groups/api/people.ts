@@ -28,10 +28,7 @@ export interface Person {
   readonly isOwner: boolean
   /** False after the person was removed from the group. */
   readonly isMember: boolean
-  /**
-   * This field is set once the group uses roles, unless the person was removed. In a group without
-   * roles, `isOwner` tells the owner from the members.
-   */
+  /** Each member has a role. The field is missing only for a person who is no member any more. */
   readonly role?: Role
   /**
    * The person's ids from before she locked a device out. `personOf` takes them too. This field is
@@ -58,9 +55,9 @@ export interface GroupPeople {
   readonly personOf: (id: string | undefined) => Person | undefined
   /**
    * The invited people who have not come yet. A used or expired invitation is listed until an owner's
-   * next visit. The field is missing in a group that has never used roles or invitations.
+   * next visit.
    */
-  readonly invitations?: readonly Invitation[]
+  readonly invitations: readonly Invitation[]
   /**
    * The requests of people who have called `lockOut`. Only an owner gets them, and the field is
    * missing while there is none.
@@ -94,7 +91,7 @@ export interface Invitation {
 }
 
 /** Options of `groups.people.invite`. */
-export interface InvitationOptions extends RosterChangeOptions {
+export interface InvitationOptions {
   /** Whom it is for, in at most 100 characters. She gets this name, unless she has one. */
   readonly name: string
   /** An invited owner is a member until an owner's next visit. @default 'member' */
@@ -103,6 +100,13 @@ export interface InvitationOptions extends RosterChangeOptions {
   readonly page: string | URL
   /** How long the link works, at most 90 days. @default 14 days */
   readonly expiresInMs?: number | undefined
+  /**
+   * Gives the group a new link, if it needs one for this invitation. Ask the user first, after an
+   * error with `details.needsForce`.
+   *
+   * @default false
+   */
+  readonly force?: boolean
 }
 
 /** The result of `groups.people.invite`. */
@@ -281,13 +285,18 @@ export interface People {
   /**
    * Invites one person, who passes the link to `groups.join`. It works once, with nobody else
    * online, and also after the group's link has changed. Only an owner can invite, and she needs
-   * the group's relays. A group's first invitation changes the group's link.
+   * the group's relays. The group keeps its link.
+   *
+   * A group from before 0.11.0 needs a new link once, if it has had a removal or a handover but no
+   * roles, or if it invites an owner under its first link. So does a group that has had 300
+   * invitations under one link. The call then changes nothing, unless it has `force`.
    *
    * The invitation waits at the group's first relay. A guest who comes just as the link changes has
    * `isJoining` until an owner's next visit. Expiry goes by each device's clock, so an owner whose
    * clock is weeks ahead ends the open invitations.
    *
-   * @throws StoreError `ERR_QUOTA` if 100 invitations are open, and the errors of `remove`
+   * @throws StoreError `ERR_USAGE` with `details.needsForce` if the group needs a new link,
+   * `ERR_QUOTA` if 100 invitations are open, and the errors of `remove`
    * @example const { link } = await groups.people.invite(group.id, { name: 'Gran', role: 'viewer', page: location.href })
    */
   invite(groupId: string, options: InvitationOptions): Promise<InvitationLink>

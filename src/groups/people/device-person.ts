@@ -15,8 +15,7 @@
  * In this folder, `host` is not a peer but the platform: its storage, its relays, and the method
  * `during`, which runs a group's peer for the time of a callback.
  *
- * A group *has roles* once its roster has format 2. Before that it has one owner, and only members
- * besides her. A person has a key pair in each group, whose public half is her id there.
+ * A person has a key pair in each group, whose public half is her id there.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { relaysMax } from '../../dynamo/core/limits.ts'
@@ -43,13 +42,14 @@ import { acceptInvitation, keepClaim, resumeClaims } from './invitations/invitat
 import { readInvitationLink } from './invitations/invitation-link.ts'
 import { invitationEntriesIn, isOpen } from './formats/invitation-list.ts'
 import {
-  canInvite,
   checkedInvitationOptions,
   invite as addInvitation,
-  preparingToInvite,
+  needsNewLink,
+  newLinkError,
   watchInvitations,
   withdraw
 } from './invitations/inviting.ts'
+import { syncInvitations } from './invitations/invitation-sync.ts'
 import { awaitCardSent, isJoining, sendEarlyCard } from './joining.ts'
 import {
   findKeyring,
@@ -69,6 +69,7 @@ import {
   isUnlistedViewer,
   keysMax,
   membershipOf,
+  mustOwn,
   ownIdIn,
   rosterOf,
   unionById,
@@ -78,7 +79,7 @@ import {
   withSomeKey
 } from './records/membership.ts'
 import { finishMove, joiningNewKeyring, refuseOldKeyring } from './keyrings/new-keyring.ts'
-import { admitGuests, runOwnerDuties } from './owners/owner-duties.ts'
+import { runOwnerDuties } from './owners/owner-duties.ts'
 import { isKey, newKeyPair } from './keys/person-key.ts'
 import { listingAt } from './formats/register.ts'
 import { changeRoster } from './owners/roster-change.ts'
@@ -86,7 +87,7 @@ import type { Decide } from './rosters/decision.ts'
 import { mustHaveLink, RosterGate } from './rosters/roster-gate.ts'
 import { checkRoster } from './rosters/roster-sync.ts'
 import { handingOver, removing, settingRole } from './owners/roles.ts'
-import { hasMakerSteppedDown } from './rosters/roster-plan.ts'
+import { firstRoster, hasMakerSteppedDown } from './rosters/roster-plan.ts'
 import { linkIdOf, nameLengthMax } from './formats/roster.ts'
 import { hasSameJsonText } from '../../dynamo/core/json-shapes.ts'
 import {
@@ -158,13 +159,14 @@ export class DevicePerson {
    * which belong to the rosters of earlier links.
    */
   own<Group extends KnownGroup>(group: Group): Group {
-    const key = newKeyPair(this.#host.environment)
+    const { environment } = this.#host
+    const [key, ownersKey] = [newKeyPair(environment), newKeyPair(environment)]
     const keys = unionById([key], membershipOf(group).keys, keysMax)
-    return {
-      ...group,
-      ...withMembership(group, { keys }),
-      invite: { ...group.invite, roster: key.id }
-    }
+    const invite = { ...group.invite, roster: ownersKey.id }
+    // This works offline. Her first check of the roster finds that the relays lack it, and sends it.
+    const roster = firstRoster(invite, key.id, ownersKey, environment)
+    const owned = withLinkState(withMembership(group, { keys }), { roster, signer: ownersKey.id })
+    return { ...group, ...owned, invite }
   }
 
   /**
@@ -176,10 +178,10 @@ export class DevicePerson {
     const { group } = await checkRoster(this.#host, id)
     mustHaveLink(group)
     if (isOwner(group) && invitationEntriesIn(rosterOf(group)).some(isOpen))
-      await this.#admitGuests(group)
+      await syncInvitations(this.#host, id, 'open')
     if (awaitedKey(group) !== undefined) await this.#pursueLockout(id)
-    // Admitting a guest or granting a lockout may have changed the link. That change has itself run
-    // the peer and done its work, so the peer need not run again.
+    // Granting a lockout may have changed the link. That change has itself run the peer and done its
+    // work, so the peer need not run again.
     if ((await groupWithId(this.#host, id)).invite.cluster !== group.invite.cluster) return false
     if (storagesToMerge(group).length > 0 || linksToErase(group).length > 0) return true
     if (isReadOnly(group.invite)) return false
@@ -235,11 +237,9 @@ export class DevicePerson {
     if (directoryOf(group, entries).memberIds.size > 1)
       throw new StoreError(
         'ERR_USAGE',
-        // With roles, even one of several owners must step down first. If Ada just left, she would
-        // stay listed, and Ben could not tell that he is the last owner.
-        rosterOf(group)?.format === 2
-          ? 'Nothing was deleted: the group would count on an owner who has left. Step down by setRole or handOver first, or say force: true.'
-          : 'Nothing was deleted: the other members would have no owner. Hand the group over first, or say force: true.'
+        // Even one of several owners must step down first. If Ada just left, she would stay listed,
+        // and Ben could not tell that he is the last owner.
+        'Nothing was deleted: the group would count on an owner who has left. Hand the group over or step down first, or say force: true.'
       )
   }
 
@@ -352,8 +352,15 @@ export class DevicePerson {
 
   async invite(id: string, options: InvitationOptions): Promise<InvitationLink> {
     const checked = checkedInvitationOptions(options)
-    if (!canInvite((await checkRoster(this.#host, id)).group))
-      await this.#change(id, { force: checked.force }, preparingToInvite)
+    const { group } = await checkRoster(this.#host, id)
+    mustOwn(group)
+    if (needsNewLink(group, checked.role)) {
+      if (!checked.force) throw newLinkError()
+      // The user has agreed to a new link, and not to giving up edits. So the change is not forced.
+      await this.#change(id, {}, (plan, latest) =>
+        needsNewLink(latest.group, checked.role) ? plan : undefined
+      )
+    }
     return this.#changes.run(id, () => addInvitation(this.#host, id, checked))
   }
 
@@ -420,12 +427,6 @@ export class DevicePerson {
     return this.#changes.run(id, () => changeRoster(this.#host, id, decide, isForced))
   }
 
-  #admitGuests(group: KnownGroup): Promise<void> {
-    const change = (decide: Decide): Promise<void> => this.#change(group.id, {}, decide)
-    // `'open'` skips the invitations that have ended.
-    return admitGuests({ host: this.#host, group, change }, 'open')
-  }
-
   /**
    * Starts all that runs beside a group's peer:
    * - watching the roster for a new link;
@@ -458,17 +459,26 @@ export class DevicePerson {
     const afterCheck = async (): Promise<void> => {
       if (stopped.signal.aborted) return
       if (!isChanging) {
+        // A member who was away for long finds the group through its earlier rosters, and a relay
+        // deletes what nobody reads. So this reads those that were not read for a week (`'due'`).
+        visitForwards(host, await groupWithId(host, group.id), 'due').catch(
+          warning('an earlier roster cannot be kept alive')
+        )
         await this.#pursueLockout(group.id).catch(warning('a lockout still waits'))
-        await runOwnerDuties(host, group.id, decide => this.#change(group.id, {}, decide))
       }
-      watchRequests(host, group, peer, stopped.signal).catch(
-        warning('the requests for lockouts are not read')
-      )
       if (membershipOf(group).invitation)
         await keepClaim(host, group.id).catch(
           warning('a relay may lack the claim of an invitation')
         )
-      await watchInvitations(host, group, () => this.#admitGuests(group), stopped.signal)
+      // A guest becomes an owner under the same link, and so while this peer runs.
+      await until(gate.checked, latest => latest !== undefined && isOwner(latest), stopped.signal)
+      if (stopped.signal.aborted) return
+      if (!isChanging)
+        await runOwnerDuties(host, group.id, decide => this.#change(group.id, {}, decide))
+      watchRequests(host, group, peer, stopped.signal).catch(
+        warning('the requests for lockouts are not read')
+      )
+      await watchInvitations(host, group, gate.checked, stopped.signal)
     }
     // A page that starts offline does this work once it is online.
     until(gate.isOpen, isGateOpen => isGateOpen, stopped.signal)
@@ -476,11 +486,7 @@ export class DevicePerson {
       .catch((error: unknown) => {
         if (!stopped.signal.aborted) host.warn("an owner's work in a group is not done yet", error)
       })
-    if (isChanging) return
-    // A member who was away for long finds the group through its earlier rosters, and a relay
-    // deletes what nobody reads. So this reads those that were not read for a week (`'due'`).
-    visitForwards(host, group, 'due').catch(warning('an earlier roster cannot be kept alive'))
-    if (linksToErase(group).length > 0)
+    if (!isChanging && linksToErase(group).length > 0)
       eraseOldMailboxes(host, group.id, peer).catch(warning('an old mailbox is not erased yet'))
   }
 

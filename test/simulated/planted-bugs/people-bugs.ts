@@ -122,8 +122,8 @@ export const peopleBugs: readonly PlantedBug[] = [
     name: 'crashed-removal-leaves-the-mailbox',
     breaks: 'the old link still opens the data after a crash',
     file: 'groups/people/device-person.ts',
-    find: 'if (linksToErase(group).length > 0)',
-    replace: 'if (linksToErase(group).length < 0)',
+    find: 'if (!isChanging && linksToErase(group).length > 0)',
+    replace: 'if (!isChanging && linksToErase(group).length < 0)',
     people: true,
     check: 'UNWANTED'
   },

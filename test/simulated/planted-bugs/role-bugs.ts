@@ -78,10 +78,19 @@ export const roleBugs: readonly PlantedBug[] = [
     name: 'removed-owner-keeps-the-key',
     breaks: 'a removed owner can go on signing rosters',
     file: 'groups/people/rosters/roster-plan.ts',
-    find: 'return ownersIn(current).toSorted().join() === ownerIdsOf(people).toSorted().join()',
-    replace: 'return people.length > 0',
+    find: 'return ownersIn(roster).toSorted().join() === ownerIdsOf(next).toSorted().join()',
+    replace: 'return next.length > 0',
     roles: true,
     check: 'UNWANTED'
+  },
+  {
+    name: 'invitation-changes-the-link',
+    breaks: "inviting Gran kills the link in the family's chat",
+    file: 'groups/people/device-person.ts',
+    find: '    if (needsNewLink(group, checked.role)) {',
+    replace: '    await this.replaceLink(id)\n    if (needsNewLink(group, checked.role)) {',
+    roles: true,
+    check: 'VANISHED'
   },
   // A thief can ask the owners too.
   {
@@ -114,16 +123,16 @@ export const roleBugs: readonly PlantedBug[] = [
     name: 'new-link-skips-the-claims',
     breaks: 'a guest who is removed before an owner has listed her comes back',
     file: 'groups/people/invitations/invitation-sync.ts',
-    find: '  return syncRegister(host, group, invitation).catch(',
-    replace: '  return Promise.resolve<Outcome>({ invitation }).catch(',
+    find: 'await syncRegister(host, group, invitation).catch(',
+    replace: 'await Promise.resolve<Outcome>({ invitation }).catch(',
     foundBy: invitations
   },
   {
     name: 'invitation-outlasts-its-inviter',
     breaks: 'a removed owner comes back by an invitation that she has kept',
     file: 'groups/people/invitations/invitation-sync.ts',
-    find: 'if (!staysOwner) return',
-    replace: 'if (!staysOwner && isForced) return',
+    find: "const staysOwner = inviter?.role === 'owner'",
+    replace: "const staysOwner = inviter?.role === 'owner' || !isForced",
     roles: true,
     check: 'UNWANTED'
   },

@@ -8,6 +8,7 @@
 import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import type { Role } from '../../../src/groups/api/people.ts'
 import { membershipOf } from '../../../src/groups/people/records/membership.ts'
+import { checkRoster } from '../../../src/groups/people/rosters/roster-sync.ts'
 import { dayMs } from '../visits/visit-profile.ts'
 import type { PersonDevice } from './person-device.ts'
 import type { Invitation, Person } from './roles-model.ts'
@@ -32,8 +33,17 @@ export async function invite(
   const device = await stage.openAppOf(inviter)
   const role = stage.pick<Role>(['member', 'member', 'viewer', 'owner'])
   const options = { name, role, page: pageUrl, expiresInMs: stage.pick([2, 14, 90]) * dayMs }
+  const { cluster } = (await world.settled(checkRoster(device.app.host, device.group.id))).group
+    .invite
+  let isLinkAtStake = false
   const call = (): ReturnType<PersonDevice['person']['invite']> =>
-    device.person.invite(device.group.id, options)
+    device.person.invite(device.group.id, options).catch((error: unknown) => {
+      if (!isStoreError(error) || error.code !== 'ERR_USAGE' || !stage.isFromEarlierRelease)
+        throw error
+      stage.record('agreed to a new link', inviter)
+      isLinkAtStake = true
+      return device.person.invite(device.group.id, { ...options, force: true })
+    })
   const replaceLink = await maybeLinkReplacement(stage, device)
   const first = call()
   const isDone = await stage.finishOrCrash(
@@ -42,9 +52,11 @@ export async function invite(
     inviter
   )
   const made = await (isDone ? first : world.settled(call()))
+  if (!isLinkAtStake && !replaceLink && device.group.invite.cluster !== cluster)
+    stage.fail(`VANISHED: inviting ${name} has ended the group's link`)
   const invitation = { ...made, name, role, inviter, isOpen: true }
   model.invitations.push(invitation)
-  if (!(await device.people()).invitations?.some(({ id }) => id === made.id))
+  if (!(await device.people()).invitations.some(({ id }) => id === made.id))
     stage.fail(`OUTDATED: ${inviter.name} does not see that ${name} is invited`)
   await world.closeAll(1000)
   stage.record(`invited as ${role}`, inviter, name)

@@ -12,7 +12,7 @@ import { inviteOf } from '../../../src/store/engine/invite/invite.ts'
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { SimulatedRelay } from '../relay/simulated-relay.ts'
 import { LinkDevice, settled } from '../links/link-device.ts'
-import { PersonDevice, type RelayAt } from './person-device.ts'
+import { PersonDevice, type Founder, type RelayAt } from './person-device.ts'
 
 /**
  * The time that a device needs to read the roster, move to a new link, and sync with the mailbox
@@ -63,7 +63,7 @@ export class PeopleWorld {
   }
 
   /** A new person opens the group's link on a new device, and makes her first visit. */
-  async join(name: string, invite: Invite, role?: 'owner'): Promise<PersonDevice> {
+  async join(name: string, invite: Invite, role?: Founder): Promise<PersonDevice> {
     const device = this.newDevice()
     await this.settled(device.person.setName(name))
     device.add(invite, role)

@@ -30,12 +30,16 @@ import type { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { PeerClock, throttled } from '../../../src/simulation/cluster/peer-clock.ts'
 import type { SimulatedRelay } from '../relay/simulated-relay.ts'
 import { LinkDevice, settled } from '../links/link-device.ts'
+import { ownedWithoutRoster } from './earlier-groups.ts'
 
 const diskMs = 3
 /** A timer that is due during a sleep fires within this time after it. */
 const wakeMs = 100
 
 export type RelayAt = (url: string) => SimulatedRelay
+
+/** An earlier owner has founded her group with a release up to 0.10.0. */
+export type Founder = 'owner' | 'earlier owner'
 
 interface Records {
   groups: readonly KnownGroup[]
@@ -47,6 +51,8 @@ export class PersonDevice {
   readonly storages: LinkDevice
   readonly clock: PeerClock
   readonly records: Records = { groups: [], person: newPerson }
+  /** The first clusters of the groups that this device has founded, as a browser remembers them. */
+  readonly founded: Set<string> = new Set()
   /** While this is true, the device's timers stand still. Those of its peers go on. */
   isAsleep = false
   /** The device's timers fire at multiples of this time, as in a hidden tab. Its disk is not slowed. */
@@ -88,13 +94,16 @@ export class PersonDevice {
   }
 
   /** Stores a group in the device's list, as opening its link does. An `owner` founds the group. */
-  add(invite: Invite, role: 'owner' | 'member' = 'member'): void {
+  add(invite: Invite, role: Founder | 'member' = 'member'): void {
     const id = toHex(this.app.host.environment.randomBytes(8))
     const group = { id, name: '', invite, movingFrom: [] }
-    this.records.groups = [
-      ...this.records.groups,
-      role === 'owner' ? this.person.own(group) : group
-    ]
+    if (role !== 'member') this.founded.add(invite.cluster)
+    const stored = {
+      member: () => group,
+      owner: () => this.person.own(group),
+      'earlier owner': () => ownedWithoutRoster(group, this.app.host.environment)
+    }
+    this.records.groups = [...this.records.groups, stored[role]()]
   }
 
   open(): Promise<Peer> {
@@ -150,7 +159,11 @@ export class PersonDevice {
         return { ...port, append: segment => waitUnlessCrashed(0).then(() => port.append(segment)) }
       },
       warn: message => this.#cluster.trace.add(this.#cluster.time.nowMs, '', `APP ${message}`),
-      optionsOf: invite => ({ ...invite, storage: invite.cluster }),
+      optionsOf: invite => ({
+        ...invite,
+        storage: invite.cluster,
+        founder: this.founded.has(invite.firstCluster ?? invite.cluster)
+      }),
       createPeer: options => waitUnlessCrashed(0).then(() => this.storages.restart(options))
     })
     return device

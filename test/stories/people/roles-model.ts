@@ -181,7 +181,7 @@ export class RolesModel {
   isShown(roles: Roles, { members, personOf }: GroupPeople): boolean {
     const roleOf = (id: string): Role | undefined => {
       const shown = members.find(member => member.id === personOf(id)?.id)
-      return shown && (shown.role ?? (shown.isOwner ? 'owner' : 'member'))
+      return shown?.role
     }
     return (
       members.length === roles.size &&

@@ -31,6 +31,7 @@ import {
   returnByLink,
   stopWriter
 } from './change-stories.ts'
+import { changeInFormatOne } from './earlier-groups.ts'
 import {
   claimAndRestore,
   invite,
@@ -113,19 +114,24 @@ async function play(stage: RolesStage, story: Story): Promise<void> {
   await stage.world.closeAll(stage.pick([1000, 1000, 1000, dayMs, 5 * dayMs]))
 }
 
-/** The group begins with one owner, and with members who have come by its link. */
+/**
+ * The group begins with one owner, and with members who have come by its link. In half of the runs
+ * an earlier release has stored it, without a roster or with one of format 1.
+ */
 async function foundGroup(stage: RolesStage, size: number): Promise<void> {
   const { world, model } = stage
   const relays = Array.from(
     { length: stage.pick([1, 1, 2]) },
     (_, at) => `https://relay-${at}.example`
   )
+  const origin = stage.pick(['new', 'new', 'no roster', 'format 1'] as const)
+  stage.isFromEarlierRelease = origin !== 'new'
   let link = world.newInvite(relays)
   for (let count = 1; count <= size; count++) {
     const [name, device] = [stage.newName(), world.newDevice()]
     const role = count === 1 ? 'owner' : 'member'
     await world.settled(device.person.setName(name))
-    device.add(link, role)
+    device.add(link, role === 'owner' && origin !== 'new' ? 'earlier owner' : role)
     link = device.group.invite
     await world.visit(device)
     const linked = count < size && stage.oneIn(2) ? [await world.link(device)] : []
@@ -134,6 +140,16 @@ async function foundGroup(stage: RolesStage, size: number): Promise<void> {
   const [founder] = model.people as readonly [Person]
   const device = await stage.openAppOf(founder)
   await stage.arrive(founder, device)
+  if (origin === 'format 1') {
+    await world.settled(
+      changeInFormatOne(
+        device,
+        model.people.map(({ ids }) => ids[0])
+      )
+    )
+    await stage.arrive(founder, device)
+  }
+  stage.record(`founded a group (${origin})`, founder)
   await stage.checkAndAdoptRoles(device, [model.roles])
   await world.closeAll(1000)
 }

@@ -64,6 +64,8 @@ export class RolesStage {
    * outdated until Ben, another owner, visits.
    */
   mayOfferOldLink = false
+  /** True if an earlier release has stored the group, which may then need a new link to invite. */
+  isFromEarlierRelease = false
   /** The links that the group has had since somebody last lost the right to write. */
   readonly #linksSinceLastLeak: Invite[] = []
   #names = 0

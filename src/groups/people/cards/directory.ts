@@ -14,9 +14,7 @@
  * to one *main id* by `sameAs`. If she has left and rejoined under a new key, her card retires the
  * old id by a signed *farewell* (`../keys/farewell.ts`).
  *
- * A group begins with one owner and no roles. Once it has *roles* (owner, member and viewer), its
- * roster has format 2, and several rules here are stricter. `withRoles` is that roster, if there is
- * one. `directoryOf` decides who is a member, and `peopleOf` adds the names that a page shows.
+ * `directoryOf` decides who is a member, and `peopleOf` adds the names that a page shows.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { Peer } from '../../../store/api/peer.ts'
@@ -27,24 +25,21 @@ import { laterText, noText, type Card, type KnownGroup, type PeopleHost } from '
 import { shownInvitations } from '../formats/invitation-list.ts'
 import { lockoutsField } from '../records/lockout-request.ts'
 import {
-  highestId,
   idsOf,
+  mainIdAmong,
   membershipOf,
   ownIdIn,
-  preferredId,
-  rosterOf,
-  rosterWithRolesOf
+  roleOf,
+  rosterOf
 } from '../records/membership.ts'
 import { isKey } from '../keys/person-key.ts'
 import {
   linkIdOf,
   listedIn,
   nameLengthMax,
-  ownersIn,
   peopleIn,
   peopleMax,
-  type ListedPerson,
-  type RosterTwo
+  type ListedPerson
 } from '../formats/roster.ts'
 import { sameAsSignatures, signedClaims, type SameAsClaim } from '../keys/same-person.ts'
 import {
@@ -60,16 +55,6 @@ import {
 export const directoryList = 'dynamesh.people'
 export const directoryEntriesMax = 10_000
 
-/**
- * An unsigned copy of a roster's people. Any member can write such a copy, so it serves only for
- * display, on a device that has no roster yet.
- */
-interface RosterCopy {
-  readonly format: 1
-  readonly link: string
-  readonly people: readonly string[]
-}
-
 export const isCard = objectOf<Card>({
   format: isFormatOne,
   person: isKey,
@@ -82,12 +67,6 @@ export const isCard = objectOf<Card>({
   farewells: optional(
     listOf(objectOf<Farewell>({ id: isKey, signature: textUpTo(128) }), farewellsPerCardMax)
   )
-})
-
-const isRosterCopy = objectOf<RosterCopy>({
-  format: isFormatOne,
-  link: textUpTo(32),
-  people: listOf(isKey, peopleMax)
 })
 
 /** Returns the cards that this device should write: one card for each key of its person. */
@@ -104,12 +83,7 @@ export function ownCards(
     person: key.id,
     ...shared,
     ...(main !== undefined &&
-      key !== main && {
-        sameAs: main.id,
-        // Only a group with roles (a roster of format 2) needs the signatures. They are always
-        // added, because a device may write its card before it has read the roster.
-        signatures: sameAsSignatures(key, main)
-      }),
+      key !== main && { sameAs: main.id, signatures: sameAsSignatures(key, main) }),
     ...(key === main && farewells.length > 0 && { farewells })
   }))
 }
@@ -120,23 +94,7 @@ export function cardItemOf({ link, device, person }: Card): string {
 }
 
 export async function writeCard(peer: Peer, card: Card): Promise<void> {
-  await write(peer, cardItemOf(card), card)
-}
-
-/**
- * Copies the roster's people into the directory after a change of owner. Relays store each roster
- * under the key of its signer. Ada hands the group to Ben by a roster that she signs, so it lies
- * under her key. A newcomer knows only the new link, which names Ben, and so looks for a roster
- * under his key. Until Ben's next visit there is none, so the newcomer's page shows this copy.
- */
-export async function writeRosterCopy(peer: Peer, group: KnownGroup): Promise<void> {
-  const { roster, signer } = membershipOf(group).link
-  if (roster === undefined || roster.owner === signer) return
-  await write(peer, roster.link, { format: 1, link: roster.link, people: peopleIn(roster) })
-}
-
-function write(peer: Peer, item: string, value: Card | RosterCopy): Promise<unknown> {
-  return writeDirectoryItem(peer, item, JSON.stringify(value))
+  await writeDirectoryItem(peer, cardItemOf(card), JSON.stringify(card))
 }
 
 /** Replaces an item. A newcomer cannot read it yet, and writes beside whatever is there. */
@@ -184,20 +142,10 @@ export function peopleOf(
 ): GroupPeople {
   const { cards, memberIds, people, mainIdOf } = directoryOf(group, entries)
   const ownIds = idsOf(membershipOf(group).keys)
-  const withRoles = rosterWithRolesOf(group)
-  // An old edit may name a key of Ben's that is not his main id, and must still show his name. In a
-  // group without roles, the `sameAs` of the cards under all links map such keys to main ids. With
-  // roles, only signed claims count, which `mainIdOf` has checked.
-  const aliases = new Map(
-    cards.flatMap(({ person, sameAs }) =>
-      sameAs === undefined || memberIds.has(person) ? [] : [[person, sameAs]]
-    )
-  )
-  const aliasOf = withRoles ? mainIdOf : (id: string): string => aliases.get(id) ?? id
   const names = new Map(Array.from(memberIds, id => [id, noText]))
   const personByDevice = new Map<string, string>()
   for (const { person, name, device } of cards) {
-    const id = aliasOf(person)
+    const id = mainIdOf(person)
     names.set(id, laterText(names.get(id) ?? noText, name))
     personByDevice.set(device, id)
   }
@@ -209,16 +157,16 @@ export function peopleOf(
       // A viewer writes no card, so no card may rename her.
       name: (role === 'viewer' ? name : text || name) ?? text,
       isSelf: ownIds.includes(id),
-      isOwner: withRoles ? role === 'owner' : id === group.invite.roster,
+      isOwner: role === 'owner',
       isMember: memberIds.has(id),
-      ...(withRoles && role && { role, formerIds })
+      ...(role && { role, formerIds })
     }
   })
   const byId = new Map(all.map(person => [person.id, person]))
   return {
     members: all.filter(({ isMember }) => isMember),
-    personOf: (id = '') => byId.get(aliasOf(id)) ?? byId.get(personByDevice.get(id) ?? ''),
-    ...(withRoles && { invitations: shownInvitations(withRoles, group.invite) }),
+    personOf: (id = '') => byId.get(mainIdOf(id)) ?? byId.get(personByDevice.get(id) ?? ''),
+    invitations: shownInvitations(rosterOf(group), group.invite),
     // An owner also sees who has lost a device, and waits for her new key to be confirmed.
     ...lockoutsField(group, cards)
   }
@@ -242,50 +190,45 @@ export function directoryOf(
   group: KnownGroup,
   entries: readonly Pick<RangeEntry, 'texts'>[]
 ): Directory {
-  const texts = entries.flatMap(entry => entry.texts)
-  const cards = texts.flatMap(text => parsed(text, isCard) ?? [])
-  const [roster, withRoles] = [rosterOf(group), rosterWithRolesOf(group)]
+  const cards = entries.flatMap(({ texts }) => texts.flatMap(text => parsed(text, isCard) ?? []))
   const link = linkIdOf(group.invite)
-  const { current, listed } = withoutRetired(
+  const present = withoutRetired(
     cards.filter(card => card.link === link),
-    roster ? peopleIn(roster) : peopleInRosterCopy(texts, link),
-    ownerIdsOf(group)
+    listedIdsOf(group, cards),
+    group
   )
-  const mainIdOf = withRoles
-    ? signedMainIdsIn(current, withRoles)
-    : mainIdsIn(current, ids => preferredId(ids, group.invite.roster, listed))
-  const ids = orderedMemberIds(group, [...listed, ...current.map(({ person }) => person)], mainIdOf)
+  const mainIdOf = signedMainIdsIn(present.cards, group)
+  const candidates = [...present.listed, ...present.cards.map(({ person }) => person)]
+  const ids = orderedMemberIds(group, candidates.map(mainIdOf))
   return { cards, memberIds: new Set(ids), people: listedPeople(group, ids, mainIdOf), mainIdOf }
 }
 
-/** Until a group has roles, the field `roster` of its invite is the id of its one owner. */
-function ownerIdsOf(group: KnownGroup): readonly string[] {
-  const withRoles = rosterWithRolesOf(group)
-  return withRoles ? ownersIn(withRoles) : [group.invite.roster ?? []].flat()
+/**
+ * Returns the ids that are members without a card under the current link. Without a roster that is
+ * at most the founder (`roleOf`). The id in the link may also be a shared key whose roster has not
+ * arrived, so it counts only if it is known as a person's.
+ */
+function listedIdsOf(group: KnownGroup, cards: readonly Card[]): readonly string[] {
+  const roster = rosterOf(group)
+  if (roster !== undefined) return peopleIn(roster)
+  const people = [...idsOf(membershipOf(group).keys), ...cards.map(({ person }) => person)]
+  return people.filter(id => id === group.invite.roster).slice(0, 1)
 }
 
-/** Returns the main ids of the owners, and then those of the `candidates`, without duplicates. */
-function orderedMemberIds(
-  group: KnownGroup,
-  candidates: readonly string[],
-  mainIdOf: Directory['mainIdOf']
-): readonly string[] {
+/** Returns the ids without duplicates, the owners first. */
+function orderedMemberIds(group: KnownGroup, ids: readonly string[]): readonly string[] {
   const { keys, link } = membershipOf(group)
-  const hasRoles = rosterWithRolesOf(group) !== undefined
   // Say that this is Cy's device, and Cy has been removed. The device never gets the new link, and
   // under the old link Cy still has a card. Her own page must not list her as a member because of
   // that card.
   const isRemovedSelf = (id: string): boolean =>
     link.isRemoved === true && keys.some(key => key.id === id)
-  // With roles, the invite names the key that the owners share, which is no person.
-  const isOwnersKey = (id: string): boolean => hasRoles && id === group.invite.roster
-  const owners = hasRoles
-    ? ownerIdsOf(group)
-        .map(mainIdOf)
-        .filter(id => !isRemovedSelf(id))
-    : ownerIdsOf(group)
-  const others = candidates.map(mainIdOf).filter(id => !isRemovedSelf(id) && !isOwnersKey(id))
-  return [...new Set([...owners, ...others])].slice(0, peopleMax)
+  // A card may name the key that the owners share, which is no person.
+  const isSharedKey = (id: string): boolean =>
+    id === group.invite.roster && roleOf(group, id) === undefined
+  const members = [...new Set(ids)].filter(id => !isRemovedSelf(id) && !isSharedKey(id))
+  const owners = members.filter(id => roleOf(group, id) === 'owner')
+  return [...new Set([...owners, ...members])].slice(0, peopleMax)
 }
 
 /**
@@ -297,16 +240,15 @@ function listedPeople(
   ids: readonly string[],
   mainIdOf: Directory['mainIdOf']
 ): readonly ListedPerson[] {
-  const [withRoles, owners] = [rosterWithRolesOf(group), ownerIdsOf(group)]
-  const entries = withRoles ? listedIn(withRoles, group.invite) : []
+  const roster = rosterOf(group)
+  const entries = roster ? listedIn(roster, group.invite) : []
   const entryById = new Map(entries.map(entry => [entry.id, entry]))
   const withFormerIds = entries.filter(entry => entry.formerIds)
   return ids.map(id => {
-    const { role = owners.includes(id) ? 'owner' : 'member', name } = entryById.get(id) ?? {}
     const formerIds = withFormerIds.flatMap(entry =>
       mainIdOf(entry.id) === id ? (entry.formerIds ?? []) : []
     )
-    return { id, role, name, formerIds }
+    return { id, role: roleOf(group, id) ?? 'member', name: entryById.get(id)?.name, formerIds }
   })
 }
 
@@ -317,39 +259,31 @@ function listedPeople(
 function withoutRetired(
   cards: readonly Card[],
   listed: readonly string[],
-  owners: readonly string[]
-): { readonly current: readonly Card[]; readonly listed: readonly string[] } {
+  group: KnownGroup
+): { readonly cards: readonly Card[]; readonly listed: readonly string[] } {
   const present = new Set([...listed, ...cards.map(({ person }) => person)])
   const retired = retiredIds(
     cards
       .flatMap(card => card.farewells ?? [])
-      .filter(({ id }) => !owners.includes(id) && present.has(id))
+      .filter(({ id }) => present.has(id) && roleOf(group, id) !== 'owner')
   )
   return {
-    current: cards.filter(
+    cards: cards.filter(
       ({ person, sameAs = person }) => !retired.has(person) && !retired.has(sameAs)
     ),
     listed: listed.filter(id => !retired.has(id))
   }
 }
 
-function peopleInRosterCopy(
-  texts: readonly (string | undefined)[],
-  link: string
-): readonly string[] {
-  const copies = texts.map(text => parsed(text, isRosterCopy))
-  return copies.find(copy => copy?.link === link)?.people ?? []
-}
-
 /**
- * Maps keys to main ids in a group with roles, where `sameAs` counts only if both keys have signed
+ * Maps keys to main ids. A `sameAs` counts only if both keys have signed
  * it. A person who has lost a device gets a new id by a *lockout*, and her old id maps to the new
  * one. A signature of the old id counts for nothing, because the thief of the device may have its
  * key.
  */
-function signedMainIdsIn(cards: readonly Card[], roster: RosterTwo): Directory['mainIdOf'] {
+function signedMainIdsIn(cards: readonly Card[], group: KnownGroup): Directory['mainIdOf'] {
   const successors = new Map(
-    roster.people.flatMap(({ id, formerIds = [] }) =>
+    rosterOf(group)?.people.flatMap(({ id, formerIds = [] }) =>
       formerIds.map(former => [former, id] as const)
     )
   )
@@ -358,7 +292,7 @@ function signedMainIdsIn(cards: readonly Card[], roster: RosterTwo): Directory['
       ({ person, sameAs = person }) => !successors.has(person) && !successors.has(sameAs)
     )
   )
-  const mainIdOf = mainIdsIn(claims, ids => highestId(ids, roster))
+  const mainIdOf = mainIdsIn(claims, ids => mainIdAmong(ids, group))
   return id => mainIdOf(successors.get(id) ?? id)
 }
 

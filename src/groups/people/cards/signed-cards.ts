@@ -27,9 +27,9 @@ import {
   type KnownGroup,
   type VersionedText
 } from '../records/host.ts'
-import { membershipOf, rosterWithRolesOf } from '../records/membership.ts'
+import { membershipOf, rosterOf } from '../records/membership.ts'
 import { isKey } from '../keys/person-key.ts'
-import { listedIn } from '../formats/roster.ts'
+import { formerIdsIn, listedIn } from '../formats/roster.ts'
 import { sameAsStatement } from '../keys/same-person.ts'
 import { hasSameJsonText, parsed } from '../../../dynamo/core/json-shapes.ts'
 import { originOf, type Signatures } from './signing.ts'
@@ -158,9 +158,7 @@ async function verifiedCard(group: KnownGroup, card: Card, verify: Verify): Prom
   const { person, device } = plain
   // A *lockout* gives a person a new key after she has lost a device. The thief of that device
   // still has the old key, so a signature by a former id is void.
-  const isFormerId = rosterWithRolesOf(group)?.people.some(({ formerIds }) =>
-    formerIds?.includes(person)
-  )
+  const isFormerId = formerIdsIn(rosterOf(group)).includes(person)
   const isSigned = !isFormerId && (await verify(person, cardStatement(group, card), signature))
   const isSamePerson =
     sameAs !== undefined &&
@@ -193,8 +191,8 @@ function withSignedCards(
     const isDisputed = personByDevice.has(device) && personByDevice.get(device) !== id
     personByDevice.set(device, isDisputed ? undefined : id)
   }
-  const withRoles = rosterWithRolesOf(group)
-  const listed = withRoles ? listedIn(withRoles, group.invite) : []
+  const roster = rosterOf(group)
+  const listed = roster ? listedIn(roster, group.invite) : []
   const nameOf = ({ id, name, role }: Person): string => {
     const signedName = names.get(id)?.text
     // A viewer writes no card, so her name comes from the roster. So does an empty name.

@@ -52,7 +52,7 @@ export interface Claim {
 }
 
 export function invitationEntriesIn(roster: Roster | undefined): readonly InvitationEntry[] {
-  return roster?.format === 2 ? roster.invitations : []
+  return roster?.invitations ?? []
 }
 
 export function isOpen({ ending }: Pick<InvitationEntry, 'ending'>): boolean {
@@ -64,7 +64,10 @@ export function isOpenIn(roster: Roster | undefined, id: string | undefined): bo
 }
 
 /** Returns the field `invitations` of a group's people. `invite` is the roster's link. */
-export function shownInvitations(roster: Roster, invite: Invite): readonly Invitation[] {
+export function shownInvitations(
+  roster: Roster | undefined,
+  invite: Invite
+): readonly Invitation[] {
   const key = namesKeyOf(invite)
   return invitationEntriesIn(roster)
     .filter(isOpen)

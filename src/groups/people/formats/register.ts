@@ -36,7 +36,6 @@ import { isSignedFor } from '../../../relay-formats/signature.ts'
 import type { Environment } from '../../../store/support/environment.ts'
 import { textOf, utf8 } from '../../../store/support/text.ts'
 import type { Randomness } from '../keys/person-key.ts'
-import { parsed, type Check } from '../../../dynamo/core/json-shapes.ts'
 
 /** A caller gives up after losing this many races in a row, which points to a faulty relay. */
 export const attemptsMax = 8
@@ -71,22 +70,25 @@ export interface Reading<Document> {
 
 export type SignatureCheck = (mailboxId: string, segment: Uint8Array) => boolean | Promise<boolean>
 
+/** Returns `undefined` for a text that is no valid document. */
+export type Parse<Document> = (text: string | undefined) => Document | undefined
+
 export class Register<Document> {
   readonly #port: MailboxPort
   readonly #keys: MailboxKeys
-  readonly #isDocument: Check<Document>
+  readonly #parse: Parse<Document>
   readonly #isSigned: SignatureCheck
 
   constructor(
     port: MailboxPort,
     keys: MailboxKeys,
-    isDocument: Check<Document>,
+    parse: Parse<Document>,
     isSigned: SignatureCheck = isSignedFor
   ) {
     this.#isSigned = isSigned
     this.#port = port
     this.#keys = keys
-    this.#isDocument = isDocument
+    this.#parse = parse
   }
 
   /**
@@ -204,7 +206,7 @@ export class Register<Document> {
     const text = await portableCipher(this.#keys)
       .decrypt(ciphertext.subarray(0, nonceBytes), headerBytes, ciphertext.subarray(nonceBytes))
       .then(textOf, () => undefined)
-    const document = parsed(text, this.#isDocument)
+    const document = this.#parse(text)
     if (document !== undefined) return document
     throw new StoreError(
       'ERR_STORE_VERSION',

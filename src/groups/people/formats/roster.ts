@@ -9,8 +9,8 @@
  * A roster names all links that it replaces, so rosters are ordered like commits in git: one roster
  * descends from another, or the two have forked.
  *
- * In format 1, the group's one owner signs with her own key. Format 2 gives each person a role, and
- * its owners sign with a shared key, the *owners' key* (`../rosters/roster-plan.ts`).
+ * A roster gives each person a role. The owners sign with a shared key, the *owners' key*
+ * (`../rosters/roster-plan.ts`).
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { hmacSha256 } from '../../../dynamo/core/bytes/hmac.ts'
@@ -35,7 +35,6 @@ import {
 import { hiddenLengthMax, namesKeyOf, reveal } from '../keys/hidden-text.ts'
 import {
   isCount,
-  isFormatOne,
   listOf,
   objectOf,
   optional,
@@ -55,19 +54,35 @@ export const formerIdsPerPersonMax = 64
 /** A roster lists at most this many invitations, with those that have ended. */
 export const invitationEntriesMax = 600
 
-export type Roster = RosterOne | RosterTwo
+/** A roster names at most this many former registers, and a device remembers as many. */
+export const formerRegistersMax = 16
 
-export interface RosterOne {
-  readonly format: 1
+export interface Roster {
+  /** Each new roster has format 2. Only `stored-roster.ts` reads format 1. */
+  readonly format: 1 | 2
   /** The id of the new link, from {@link linkIdOf}. */
   readonly link: string
-  /** The ids of the earlier links, newest first. */
+  /** The ids of the earlier links, newest first. The roster of a group's first link has none. */
   readonly replaces: readonly string[]
-  /** The id of the person who signs the next roster. */
+  /** The id of the owners' key, which signs the next roster. */
   readonly owner: string
+  /** The id of the person who has made this roster, and so knows its link and its owners' key. */
+  readonly maker: string
   readonly relays: readonly string[]
   /** The people who stay, each with the new link sealed for her. */
-  readonly people: readonly { readonly id: string; readonly sealed: string }[]
+  readonly people: readonly PersonEntry[]
+  readonly invitations: readonly InvitationEntry[]
+  /**
+   * Where the group's earlier rosters lie, newest first. Ben, who has been away, still looks there.
+   * A newcomer learns of those places from this field, so that she can refill them after a loss.
+   */
+  readonly formerRegisters?: readonly RegisterAddress[] | undefined
+}
+
+/** Locates a *register*, the mailbox in which each relay stores the rosters that one key signs. */
+export interface RegisterAddress {
+  readonly signer: string
+  readonly relays: readonly string[]
 }
 
 /** A person as a roster lists her, with her name decrypted. */
@@ -84,16 +99,6 @@ export interface ListedPerson {
    * made under those ids are still shown with her name. No link is sealed for those ids.
    */
   readonly formerIds?: readonly string[] | undefined
-}
-
-export interface RosterTwo extends Omit<RosterOne, 'format' | 'people'> {
-  readonly format: 2
-  /** The id of the owners' key, which signs the next roster. */
-  readonly owner: string
-  /** The id of the person who has made this roster, and so knows its link and its owners' key. */
-  readonly maker: string
-  readonly people: readonly PersonEntry[]
-  readonly invitations: readonly InvitationEntry[]
 }
 
 export interface PersonEntry extends Omit<ListedPerson, 'name'> {
@@ -142,22 +147,17 @@ export const isRole = (value: unknown): value is Role =>
 
 export const isRelays: Check<readonly string[]> = listOf(textUpTo(2048), 64)
 
-const sharedFields = {
+export const linkFields = {
   link: textUpTo(32),
   replaces: listOf(textUpTo(32), historyMax),
   owner: isKey,
   relays: isRelays
 }
 
-export const isRosterOne: Check<RosterOne> = objectOf<RosterOne>({
-  format: isFormatOne,
-  ...sharedFields,
-  people: listOf(objectOf({ id: isKey, sealed: textUpTo(1024) }), peopleMax)
-})
-
-export const isRosterTwo: Check<RosterTwo> = objectOf<RosterTwo>({
+/** Checks a roster of format 2. */
+export const isRoster: Check<Roster> = objectOf<Roster>({
   format: (value): value is 2 => value === 2,
-  ...sharedFields,
+  ...linkFields,
   maker: isKey,
   people: listOf(
     objectOf<PersonEntry>({
@@ -182,11 +182,11 @@ export const isRosterTwo: Check<RosterTwo> = objectOf<RosterTwo>({
       ending: optional(isEnding)
     }),
     invitationEntriesMax
+  ),
+  formerRegisters: optional(
+    listOf(objectOf<RegisterAddress>({ signer: isKey, relays: isRelays }), formerRegistersMax)
   )
 })
-
-export const isRoster = (value: unknown): value is Roster =>
-  isRosterOne(value) || isRosterTwo(value)
 
 /**
  * Returns the id by which rosters name a link. It does not give the link's secret away, and a link
@@ -215,30 +215,6 @@ export function rosterKeys(invite: Invite, signer: string, own: readonly KeyPair
     id: signer,
     readKey: deriveKey(invite.firstCluster ?? invite.cluster, 'dynamesh roster 1', 'read'),
     signingKey: key && keyBytesOf(key.seed)
-  }
-}
-
-/**
- * Makes a new link, and returns the roster of format 1 that announces it. That roster replaces
- * `invite` and the links of the `parents`. A merge of a fork has two parents.
- */
-export function nextRoster(
-  invite: Invite,
-  parents: readonly Roster[],
-  { people, owner, relays }: Pick<Roster, 'owner' | 'relays'> & { people: readonly string[] },
-  random: Randomness
-): RosterOne {
-  const next = nextLink(invite, random)
-  return {
-    format: 1,
-    link: linkIdOf(next),
-    replaces: historyOf(invite, parents),
-    owner,
-    relays,
-    people: people.flatMap(id => {
-      const sealed = sealLink(next, 'member', id, random)
-      return sealed === undefined ? [] : [{ id, sealed }]
-    })
   }
 }
 
@@ -284,7 +260,7 @@ export function sealOwnersKey(
 }
 
 /** Unseals the owners' key. Returns `undefined` if it is sealed for none of `keys`. */
-export function ownersKeyIn(roster: RosterTwo, keys: readonly KeyPair[]): KeyPair | undefined {
+export function ownersKeyIn(roster: Roster, keys: readonly KeyPair[]): KeyPair | undefined {
   const [seed] = keys.flatMap(key => {
     const sealed = roster.people.find(({ id }) => id === key.id)?.sealedKey
     return sealed === undefined ? [] : (unseal(key, sealed, `owners ${roster.link}`) ?? [])
@@ -320,9 +296,7 @@ export function inviteIn(
 
 /** Returns the role of an id, or `undefined` if the roster does not list that id. */
 export function roleIn(roster: Roster | undefined, id: string): Role | undefined {
-  if (roster?.format === 2) return roster.people.find(person => person.id === id)?.role
-  if (!peopleIn(roster).includes(id)) return undefined
-  return id === roster?.owner ? 'owner' : 'member'
+  return roster?.people.find(person => person.id === id)?.role
 }
 
 /** Returns the rank of an id's role. An id that is not listed ranks below a viewer. */
@@ -331,7 +305,12 @@ export function rankIn(roster: Roster | undefined, id: string): number {
   return role === undefined ? -1 : roleRanks[role]
 }
 
-export function ownersIn(roster: RosterTwo): readonly string[] {
+/** Returns the ids that lockouts have replaced. A thief may have their keys. */
+export function formerIdsIn(roster: Roster | undefined): readonly string[] {
+  return roster?.people.flatMap(({ formerIds = [] }) => formerIds) ?? []
+}
+
+export function ownersIn(roster: Roster): readonly string[] {
   return roster.people.filter(({ role }) => role === 'owner').map(({ id }) => id)
 }
 
@@ -341,13 +320,10 @@ export function peopleIn(roster: Roster | undefined): readonly string[] {
 
 /** Returns a roster's people. They have names only if `invite` is that roster's link. */
 export function listedIn(roster: Roster, invite: Invite): readonly ListedPerson[] {
-  if (roster.format === 2) {
-    const key = namesKeyOf(invite)
-    return roster.people.map(({ id, role, formerIds, hiddenName }) => {
-      return { id, role, formerIds, name: reveal(key, hiddenName) }
-    })
-  }
-  return roster.people.map(({ id }) => ({ id, role: id === roster.owner ? 'owner' : 'member' }))
+  const key = namesKeyOf(invite)
+  return roster.people.map(({ id, role, formerIds, hiddenName }) => {
+    return { id, role, formerIds, name: reveal(key, hiddenName) }
+  })
 }
 
 /** True if two rosters share an earlier link, and neither descends from the other. */

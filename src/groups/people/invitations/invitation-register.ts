@@ -124,7 +124,7 @@ export class InvitationRegister {
     const [firstOfApp = relay] = host.relays ?? []
     const port = host.mailbox(host.relays?.includes(relay) ? relay : firstOfApp, id)
     this.#host = host
-    this.#register = new Register(port, keys, isState, host.isSigned)
+    this.#register = new Register(port, keys, text => parsed(text, isState), host.isSigned)
     this.#listing = () => listingAt(port)
   }
 

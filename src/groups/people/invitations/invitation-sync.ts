@@ -40,14 +40,22 @@ import {
 import {
   groupWithId,
   isOwner,
+  isOwnersKeyPersonal,
   ownersKeyOf,
-  rosterOf,
-  rosterWithRolesOf
+  ownIdIn,
+  rosterOf
 } from '../records/membership.ts'
 import { attemptsMax, busyError } from '../formats/register.ts'
 import { personEntryOf, sealInSlices, type Plan } from '../rosters/roster-plan.ts'
 import { amendRoster } from '../rosters/roster-sync.ts'
-import { isEnding, peopleIn, roleRanks, type Ending, type ListedPerson } from '../formats/roster.ts'
+import {
+  isEnding,
+  listedIn,
+  peopleIn,
+  roleRanks,
+  type Ending,
+  type ListedPerson
+} from '../formats/roster.ts'
 
 /** What this file needs to know of a change of the link (`../owners/roster-change.ts`). */
 interface LinkChange {
@@ -111,14 +119,13 @@ export async function syncRegister(
 
 /**
  * Syncs the registers, and records their outcomes in the roster. `'open'` syncs only the open
- * invitations. `'all'` also syncs those that have ended, until the time of their expiry. Resolves
- * to true if a guest waits for a role that only a new link can give her.
+ * invitations. `'all'` also syncs those that have ended, until the time of their expiry.
  */
 export async function syncInvitations(
   host: PeopleHost,
   id: string,
   which: 'all' | 'open'
-): Promise<boolean> {
+): Promise<void> {
   const group = await groupWithId(host, id)
   const nowMs = host.environment.wallMs()
   const isDue = (each: OwnedInvitation): boolean =>
@@ -128,23 +135,9 @@ export async function syncInvitations(
   const outcomes = results.flatMap(result => (result.status === 'fulfilled' ? result.value : []))
   await recordOutcomes(host, group, outcomes)
   for (const result of results) if (result.status === 'rejected') throw result.reason
-  return outcomes.some(outcome => needsNewLink(outcome, group))
 }
 
-/**
- * True if the guest cannot be listed by an *amendment*, which keeps the current link, and can only
- * add entries to its roster. That is so in two cases. The guest becomes an owner, and each change
- * of the owners makes a new signing key for them. Or she is listed already with a lower role, so
- * her entry must be changed.
- */
-function needsNewLink({ invitation, guest }: Outcome, group: KnownGroup): boolean {
-  if (guest === undefined) return false
-  const listed = rosterWithRolesOf(group)?.people.find(({ id }) => id === guest)
-  if (listed === undefined) return invitation.role === 'owner'
-  return roleRanks[listed.role] < roleRanks[invitation.role]
-}
-
-/** Amends the roster by the outcomes that need no new link. */
+/** Records the outcomes by an *amendment*, which adds to the roster and keeps the link. */
 export async function recordOutcomes(
   host: PeopleHost,
   { id }: KnownGroup,
@@ -152,21 +145,27 @@ export async function recordOutcomes(
 ): Promise<void> {
   const changed = outcomes.filter(({ invitation, ending }) => ending !== invitation.ending)
   if (changed.length === 0) return
-  await amendRoster(host, id, async (latest, roster) => {
+  await amendRoster(host, id, async (latest, roster, ownersKey) => {
     // The outcomes may be stale. If another owner has listed Ben and then removed him meanwhile,
     // his claim must not list him again. So only an entry that is still open is changed.
     const recorded = changed.flatMap(outcome => {
       const entry = roster.invitations.find(each => each.id === outcome.invitation.id)
-      if (entry === undefined || !isOpen(entry) || needsNewLink(outcome, latest)) return []
+      if (entry === undefined || !isOpen(entry)) return []
+      // A personal key is sealed for nobody else, so this guest waits for the next link.
+      if (guestOf(outcome)?.role === 'owner' && isOwnersKeyPersonal(latest)) return []
       return { ...outcome, entry: { ...entry, ending: outcome.ending } }
     })
-    const guests = recorded.flatMap(outcome => guestOf(outcome) ?? [])
+    // A guest who is listed already keeps her former ids, and the higher of her two roles.
+    const listed = new Map(listedIn(roster, latest.invite).map(each => [each.id, each]))
+    const guests = recorded
+      .flatMap(outcome => guestOf(outcome) ?? [])
+      .map(guest => ({ ...guest, formerIds: listed.get(guest.id)?.formerIds }))
     return {
       invitations: recorded.map(({ entry }) => entry),
       people: await sealInSlices(
         host.environment,
         guests.filter(guest => !isFormerId(guest.id, roster.people)),
-        guest => personEntryOf(guest, latest.invite, host.environment)
+        guest => personEntryOf(guest, latest.invite, ownersKey, host.environment)
       )
     }
   })
@@ -218,23 +217,24 @@ async function outcomeFor(
   plan: Plan,
   { host, group, isForced }: LinkChange
 ): Promise<Outcome> {
-  // If Ada removes Ben, an owner, his open invitations end. He may have kept their links, and could
-  // come back by one.
-  const staysOwner = plan.people.some(
-    ({ id, role }) => id === invitation.inviter && role === 'owner'
-  )
-  if (!staysOwner) return { invitation, ending: 'withdrawn' }
-  return syncRegister(host, group, invitation).catch((cause: unknown): Outcome => {
+  // If Ada removes or demotes Ben, an owner, his open invitations end. He may have kept their links,
+  // and could come back by one. If he steps down by himself, a guest who has come keeps her role.
+  const inviter = plan.people.find(({ id }) => id === invitation.inviter)
+  const withdrawn: Outcome = { invitation, ending: 'withdrawn' }
+  const staysOwner = inviter?.role === 'owner'
+  if (!staysOwner && inviter?.id !== ownIdIn(group)) return withdrawn
+  const outcome = await syncRegister(host, group, invitation).catch((cause: unknown): Outcome => {
     // An invitation that cannot be read must not stay open. Cy, who is being removed, may have
     // claimed it, and an owner's next visit would then list her again. So it is withdrawn if the
     // owner has said `force`, and otherwise the whole change fails.
-    if (isForced) return { invitation, ending: 'withdrawn' }
+    if (isForced) return withdrawn
     throw new StoreError(
       'ERR_MAILBOX',
       `Nothing was changed: an invitation cannot be read. Try again later, or give it up with force: true. ${reasonOf(cause)}`,
       { cause, details: { needsForce: true } }
     )
   })
+  return staysOwner || outcome.ending !== undefined ? outcome : withdrawn
 }
 
 /**

@@ -10,8 +10,9 @@
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { assert, StoreError } from '../../../dynamo/core/errors.ts'
-import type { InvitationLink, InvitationOptions } from '../../api/people.ts'
+import type { InvitationLink, InvitationOptions, Role } from '../../api/people.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
+import { until, type Live } from '../../../store/support/live.ts'
 import { pause } from '../../../store/support/pause.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { invitationLinkOf } from './invitation-link.ts'
@@ -23,16 +24,14 @@ import {
   type OwnedInvitation
 } from '../formats/invitation-list.ts'
 import { secretsOf } from './invitation-register.ts'
-import { invitationsOf, recordOutcomes, syncRegister } from './invitation-sync.ts'
+import { invitationsOf, recordOutcomes, syncInvitations, syncRegister } from './invitation-sync.ts'
 import {
   groupWithId,
-  isOwner,
+  isOwnersKeyPersonal,
   mustOwn,
-  ownersKeyOf,
   ownIdIn,
   rosterOf
 } from '../records/membership.ts'
-import type { Decide } from '../rosters/decision.ts'
 import { amendRoster, checkRoster } from '../rosters/roster-sync.ts'
 import { invitationEntriesMax, isRole, nameLengthMax } from '../formats/roster.ts'
 
@@ -72,22 +71,31 @@ export function checkedInvitationOptions(options: InvitationOptions): CheckedOpt
 }
 
 /**
- * True if an invitation can be added without a new link. For that, the roster must have format 2,
- * and list fewer than half of `invitationEntriesMax` invitations. Those that have ended count too,
- * because their entries are dropped only with a new link.
+ * True if the group must get a new link before it can have an invitation with this role:
+ *
+ * - Its roster has format 1. A page of 0.10.0 ignores each amendment of such a roster, and so would
+ *   leave the guest out of its next change.
+ * - The guest is to be an owner, and the owners' key is a personal one, which she must not get.
+ * - Half of `invitationEntriesMax` are listed. Ended invitations are dropped only with a new link.
  */
-export function canInvite(group: KnownGroup): boolean {
-  const roster = rosterOf(group)
-  return roster?.format === 2 && roster.invitations.length < invitationEntriesMax / 2
+export function needsNewLink(group: KnownGroup, role: Role): boolean {
+  const { format, invitations = [] } = rosterOf(group) ?? {}
+  return (
+    format === 1 ||
+    (role === 'owner' && isOwnersKeyPersonal(group)) ||
+    invitations.length >= invitationEntriesMax / 2
+  )
 }
 
-/**
- * Prepares a group for which `canInvite` is false. It asks for a roster of format 2 under a new
- * link, which also drops the invitations that have ended and expired. `undefined` means that
- * nothing needs to change.
- */
-export const preparingToInvite: Decide = (plan, { group }) =>
-  canInvite(group) ? undefined : { ...plan, format: 2 }
+export function newLinkError(): StoreError {
+  return new StoreError(
+    'ERR_USAGE',
+    'Nothing was changed: this group needs a new link once, before it can have this invitation. ' +
+      'Its members follow, but its present link stops working, also for those who only view by it. ' +
+      'Ask the user, and call again with force: true.',
+    { details: { needsForce: true } }
+  )
+}
 
 /**
  * Writes the offer at the relay, and then lists the invitation in the roster. The invitation's
@@ -108,14 +116,15 @@ export async function invite(
   const { guest, access } = secretsOf(secret)
   const expiresAtMs = Math.floor(environment.wallMs()) + options.expiresInMs
   let relay = ''
-  await amendRoster(host, id, async (group, roster) => {
+  await amendRoster(host, id, async (group, roster, ownersKey) => {
+    if (needsNewLink(group, options.role)) throw newLinkError()
     if (roster.invitations.filter(isOpen).length >= openInvitationsMax)
       throw new StoreError(
         'ERR_QUOTA',
         `The group has ${openInvitationsMax} open invitations. Withdraw one first.`
       )
-    const [inviter, ownersKey] = [ownIdIn(group), ownersKeyOf(group)]
-    assert(inviter !== undefined && ownersKey !== undefined, 'an owner has no key')
+    const inviter = ownIdIn(group)
+    assert(inviter !== undefined, 'an owner has no key')
     relay = (host.relays ?? group.invite.relays)[0] ?? ''
     const { name, role } = options
     const invitation = { id: guest.id, name, role, expiresAtMs, inviter, relay, access, token }
@@ -144,22 +153,25 @@ export async function withdraw(host: PeopleHost, id: string, invitationId: strin
 }
 
 /**
- * Calls `sync` now and then while this person owns the group and an invitation is open, so that she
- * sees a guest arrive. It ends when the signal aborts, or when the group has another link.
+ * Reads the open invitations now and then, so that an owner sees a guest arrive. `checked` is the
+ * group at each check of its roster. This ends when the signal aborts, or at another link.
  */
 export async function watchInvitations(
   host: PeopleHost,
   { id, invite: { cluster } }: KnownGroup,
-  sync: () => Promise<void>,
+  checked: Live<KnownGroup | undefined>,
   signal: AbortSignal
 ): Promise<void> {
   const { environment } = host
+  const awaitsGuest = (group: KnownGroup | undefined): boolean =>
+    group !== undefined && invitationEntriesIn(rosterOf(group)).some(isOpen)
   let watched = { count: 0, sinceMs: 0, syncedMs: 0 }
-  while (!signal.aborted) {
+  for (;;) {
+    await until(checked, awaitsGuest, signal)
+    if (signal.aborted) return
     const group = await groupWithId(host, id)
-    const roster = rosterOf(group)
-    if (group.invite.cluster !== cluster || roster?.format !== 2 || !isOwner(group)) return
-    const [entries, nowMs] = [invitationEntriesIn(roster), environment.monotonicMs()]
+    if (group.invite.cluster !== cluster) return
+    const [entries, nowMs] = [invitationEntriesIn(rosterOf(group)), environment.monotonicMs()]
     // A new invitation makes the polling fast again.
     if (entries.length !== watched.count)
       watched = { count: entries.length, sinceMs: nowMs, syncedMs: nowMs }
@@ -168,7 +180,7 @@ export async function watchInvitations(
     if (openCount > 0 && nowMs - watched.syncedMs > everyMs) {
       watched = { ...watched, syncedMs: nowMs }
       // The device may be offline, which its peer reports.
-      await sync().catch(() => undefined)
+      await syncInvitations(host, id, 'open').catch(() => undefined)
     }
     await pause(environment, watchEveryMs.min, signal)
   }

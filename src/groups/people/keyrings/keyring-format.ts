@@ -31,12 +31,12 @@ import { isKey } from '../keys/person-key.ts'
 import {
   historyMax,
   isRelays,
-  isRosterOne,
-  isRosterTwo,
+  isRoster,
   linkIdOf,
   nameLengthMax,
-  type RosterTwo
+  type Roster
 } from '../formats/roster.ts'
+import { isRosterOne, rosterFrom, type StoredRoster } from '../formats/stored-roster.ts'
 import {
   isCount,
   listOf,
@@ -59,8 +59,9 @@ export interface Keyring extends Pick<OwnPerson, 'name' | 'keyrings' | 'forgotte
   readonly groups: readonly KeyringGroup[]
 }
 
-interface StoredEntry extends KeyringGroup {
-  readonly rosterTwo?: RosterTwo | undefined
+interface StoredEntry extends Omit<KeyringGroup, 'roster'> {
+  readonly roster?: StoredRoster | undefined
+  readonly rosterTwo?: Roster | undefined
 }
 
 export interface StoredKeyring extends Omit<Keyring, 'isFromLockout' | 'groups'> {
@@ -101,7 +102,7 @@ const hasKeyringFields: Check<StoredKeyring> = objectOf<StoredKeyring>({
       label: objectOf({ text: textUpTo(1000), version: isCount }),
       isGuest: optional((value): value is true => value === true),
       roster: optional(isRosterOne),
-      rosterTwo: optional(isRosterTwo)
+      rosterTwo: optional(isRoster)
     }),
     groupsMax
   )
@@ -119,7 +120,7 @@ const hasKeyringFields: Check<StoredKeyring> = objectOf<StoredKeyring>({
 export function isStoredKeyring(value: unknown): value is StoredKeyring {
   if (!hasKeyringFields(value)) return false
   if (value.format === 2) return true
-  const speaksOfLockout = ({ lockout, retired }: KeyringGroup): boolean =>
+  const speaksOfLockout = ({ lockout, retired }: StoredEntry): boolean =>
     Boolean(lockout ?? retired)
   return !value.keyrings.some(isFromLockout) && !value.groups.some(speaksOfLockout)
 }
@@ -147,9 +148,10 @@ function formatOf(keyring: Keyring): StoredKeyring['format'] {
  * Drops a `rosterTwo` of another link. Release 0.9.0 leaves one behind when it changes an entry's
  * link, because it keeps the fields that it does not know.
  */
-function entryFrom({ rosterTwo, ...entry }: StoredEntry): KeyringGroup {
+function entryFrom({ roster, rosterTwo, ...entry }: StoredEntry): KeyringGroup {
   const isCurrent = rosterTwo !== undefined && rosterTwo.link === linkIdOf(entry.invite)
-  return isCurrent ? { ...entry, roster: rosterTwo } : entry
+  const stored = isCurrent ? rosterTwo : roster
+  return stored ? { ...entry, roster: rosterFrom(stored) } : entry
 }
 
 function storedEntryOf(entry: KeyringGroup): StoredEntry {

@@ -31,7 +31,7 @@ import { membershipOf, withSomeKey } from '../records/membership.ts'
 import { finishMove, mustHold, mustNotHaveMoved } from './new-keyring.ts'
 import { keyBytesOf } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, Register } from '../formats/register.ts'
-import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
+import { hasSameJsonText, parsed } from '../../../dynamo/core/json-shapes.ts'
 
 /**
  * A keyring is also stored at the relays of its person's groups. Each sync asks all of a keyring's
@@ -74,7 +74,12 @@ export function keyringRegisters(
     signingKey: keyBytesOf(seed)
   }
   return keyringRelays(host, address, groups).map(relay => {
-    const register = new Register(host.mailbox(relay, id), keys, isStoredKeyring, host.isSigned)
+    const register = new Register(
+      host.mailbox(relay, id),
+      keys,
+      text => parsed(text, isStoredKeyring),
+      host.isSigned
+    )
     return {
       relay,
       read: async seen => {

@@ -3,9 +3,8 @@
  *
  * Ben has joined a group on his phone and on his laptop, and so has two keys. Once he links the two
  * devices, they publish that one key is the `sameAs` the other, and the group lists him once. Any
- * member can publish such a claim, so Eve could say that her key is the same as the owner's. In a
- * group with roles, a claim therefore counts only if both keys have signed it
- * (`../cards/directory.ts`).
+ * member can publish such a claim, so Eve could say that her key is the same as the owner's. So a
+ * claim counts only if both keys have signed it (`../cards/directory.ts`).
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
 import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'

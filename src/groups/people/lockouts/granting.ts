@@ -9,11 +9,11 @@
  */
 import type { Card, KnownGroup, LockoutRequest } from '../records/host.ts'
 import type { ChangeContext, Decide } from '../rosters/decision.ts'
-import { linkIdOf, listedIn, peopleIn, roleIn, type ListedPerson } from '../formats/roster.ts'
+import { linkIdOf, listedIn, peopleIn, type ListedPerson } from '../formats/roster.ts'
 import type { Plan } from '../rosters/roster-plan.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { knownRequests, presentIdsOf } from '../records/lockout-request.ts'
-import { rosterOf } from '../records/membership.ts'
+import { roleOf, rosterOf } from '../records/membership.ts'
 
 type Request = Omit<LockoutRequest, 'signatures'>
 
@@ -54,9 +54,9 @@ export function planGranting(
     ...roleAndNameOf(mainId, group),
     formerIds: formerIdsOf(request, presentIds, group, staying)
   }
-  // She keeps her position in the list. Only a roster of format 2 can have `formerIds`.
+  // She keeps her position in the list.
   const position = plan.people.findIndex(({ id }) => id === directory.mainIdOf(mainId))
-  return { ...plan, format: 2, people: staying.toSpliced(Math.max(0, position), 0, successor) }
+  return { ...plan, people: staying.toSpliced(Math.max(0, position), 0, successor) }
 }
 
 /**
@@ -100,12 +100,11 @@ function peopleWhoStay(
 
 /**
  * Takes the role from the signed roster, and never from an id that a card links to this one.
- * Otherwise Ada could link her id to the owner's, ask for a lockout, and become an owner. A group
- * without a roster has one owner, whom its link names.
+ * Otherwise Ada could link her id to the owner's, ask for a lockout, and become an owner.
  */
 function roleAndNameOf(id: string, group: KnownGroup): Pick<ListedPerson, 'role' | 'name'> {
   return {
-    role: roleIn(rosterOf(group), id) ?? (id === group.invite.roster ? 'owner' : 'member'),
+    role: roleOf(group, id) ?? 'member',
     name: rosterEntriesOf(group).find(entry => entry.id === id)?.name
   }
 }

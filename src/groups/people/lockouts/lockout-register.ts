@@ -22,7 +22,13 @@ import { isLockoutRequest, isSignedByAll, knownRequests } from '../records/locko
 import { membershipOf, updateGroup, withMembership } from '../records/membership.ts'
 import { keyPairOf } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, listingAt, Register } from '../formats/register.ts'
-import { isFormatOne, hasSameJsonText, listOf, objectOf } from '../../../dynamo/core/json-shapes.ts'
+import {
+  isFormatOne,
+  hasSameJsonText,
+  listOf,
+  objectOf,
+  parsed
+} from '../../../dynamo/core/json-shapes.ts'
 
 type Requests = readonly LockoutRequest[]
 
@@ -110,7 +116,7 @@ async function changeRequests(
   const keys = requestRegisterKeys(invite)
   const changeAt = async (relay: string): Promise<Requests> => {
     const port = host.mailbox(relay, keys.id)
-    const register = new Register(port, keys, isRequestList, host.isSigned)
+    const register = new Register(port, keys, text => parsed(text, isRequestList), host.isSigned)
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const { names, document } = await register.read([]).catch(async (error: unknown) => {
         if (!isStoreError(error) || error.code !== 'ERR_STORE_VERSION') throw error

@@ -15,7 +15,7 @@ import { pause } from '../../../store/support/pause.ts'
 import { directoryList, writeDirectoryItem } from '../cards/directory.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { collectRequests } from './lockout-register.ts'
-import { groupWithId, isOwner, rosterOf } from '../records/membership.ts'
+import { groupWithId, rosterOf } from '../records/membership.ts'
 import { linkIdOf } from '../formats/roster.ts'
 
 /**
@@ -47,8 +47,7 @@ export function mayHaveRequests(group: KnownGroup, entries: readonly RangeEntry[
 }
 
 function hasViewers(group: KnownGroup): boolean {
-  const roster = rosterOf(group)
-  return roster?.format === 2 && roster.people.some(({ role }) => role === 'viewer')
+  return rosterOf(group)?.people.some(({ role }) => role === 'viewer') === true
 }
 
 /**
@@ -61,7 +60,6 @@ export async function watchRequests(
   peer: Peer,
   stopped: AbortSignal
 ): Promise<void> {
-  if (!isOwner(await groupWithId(host, started.id))) return
   const ended = new AbortController()
   const end = (): void => ended.abort()
   // Counts the marker's writes. The loop below reads the requests while `handledCount` lags behind.

@@ -44,7 +44,7 @@ import { finishMove, startNewKeyring } from '../keyrings/new-keyring.ts'
 import type { KeyPair } from '../keys/person-key.ts'
 import type { Decide } from '../rosters/decision.ts'
 import { newestRoster } from '../rosters/roster-chain.ts'
-import { linkIdOf, rankIn, roleRanks } from '../formats/roster.ts'
+import { formerIdsIn, linkIdOf, rankIn, roleRanks } from '../formats/roster.ts'
 import { checkRoster } from '../rosters/roster-sync.ts'
 import { hasUploaded } from '../rosters/link-cleanup.ts'
 import { planGranting } from './granting.ts'
@@ -117,8 +117,7 @@ async function keepsLostDevice(host: PeopleHost, group: KnownGroup): Promise<boo
   // The third case: a roster has replaced the link, and has no new link for Ada. If it lists one of
   // her keys as somebody's former id, the thief has taken her place.
   const { roster } = (await newestRoster(host, group)) ?? {}
-  const formerIds = roster?.format === 2 ? roster.people.flatMap(each => each.formerIds ?? []) : []
-  return keys.some(({ id }) => formerIds.includes(id))
+  return keys.some(({ id }) => formerIdsIn(roster).includes(id))
 }
 
 /**

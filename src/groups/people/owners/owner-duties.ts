@@ -1,6 +1,5 @@
 /**
  * Runs the work that only an owner of a group can do, and that waits until some owner is online.
- * Only a group with roles has such work.
  *
  * The *roster* is the owners' signed list of the group's people. An owner can add to the current
  * roster. For any other change she commits a new roster, which comes with a new invite link for the
@@ -18,7 +17,7 @@ import { groupWithId, isOwner, rosterOf } from '../records/membership.ts'
 import type { Decide } from '../rosters/decision.ts'
 import { hasMakerSteppedDown } from '../rosters/roster-plan.ts'
 
-export interface OwnerVisit {
+interface OwnerVisit {
   readonly host: PeopleHost
   /** The group as it is when the duty begins. This device's person is one of its owners. */
   readonly group: KnownGroup
@@ -43,27 +42,7 @@ const rotateAfterStepDown: Duty = async ({ group, change }) => {
   await change((plan, latest) => (hasMakerSteppedDown(rosterOf(latest.group)) ? plan : undefined))
 }
 
-/**
- * Adds to the roster the guests who have used their invitations. With `which` as `'open'`, the
- * invitations that have ended are skipped.
- *
- * Usually `syncInvitations` does all the work, and the group keeps its link. It resolves to true if
- * a guest needs a new roster with a new link: one who is to become an owner, or to get a higher
- * role than she has.
- *
- * Committing any new roster adds all waiting guests to it. So the plan is committed unchanged. And
- * if the link has changed meanwhile, another commit has added the guests, and nothing is left to
- * do.
- */
-export async function admitGuests(
-  { host, group, change }: OwnerVisit,
-  which: 'all' | 'open' = 'all'
-): Promise<void> {
-  if (!(await syncInvitations(host, group.id, which))) return
-  await change((plan, latest) =>
-    latest.group.invite.cluster === group.invite.cluster ? plan : undefined
-  )
-}
+const admitGuests: Duty = ({ host, group }) => syncInvitations(host, group.id, 'all')
 
 const duties: readonly Duty[] = [rotateAfterStepDown, admitGuests]
 
@@ -75,8 +54,7 @@ export async function runOwnerDuties(
 ): Promise<void> {
   for (const duty of duties) {
     const group = await groupWithId(host, id)
-    // Only a group with roles has a roster of format 2.
-    if (rosterOf(group)?.format !== 2 || !isOwner(group)) return
+    if (!isOwner(group)) return
     await duty({ host, group, change }).catch((error: unknown) =>
       host.warn("an owner's work in a group is not done yet", error)
     )

@@ -3,8 +3,7 @@
  * people with their roles, and returns the next plan. `roster-change.ts` then signs that plan as a
  * *roster*, which gives those people a new invite link.
  *
- * A plan of format 1 has one owner and no other roles. The first `setRole` moves the group to
- * format 2. A person can have several keys, and is listed under one of them, her *main id*
+ * A person can have several keys, and is listed under one of them, her *main id*
  * (`../cards/directory.ts`).
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -18,23 +17,15 @@ import { isRole, roleRanks } from '../formats/roster.ts'
 
 export function removing(person: string): Decide {
   return (plan, { group, directory }) => {
-    const self = ownIdIn(group)
     // Say that Ada, the owner, removes Cy. Cy's main id may have changed since Ada read the list,
     // if Cy has linked a device. So it is looked up again.
-    //
-    // In format 1, any device can state, without a signature, that two keys are one person. So Cy
-    // can pass her key off as a second key of Ada's. `removed` is then Ada's own id, and the filter
-    // below keeps `self` so that Ada does not remove herself.
-    //
-    // The filter then removes nobody, and it need not. `plan` lists each person under her main id
-    // only, so Cy's key has been missing from it ever since she passed it off as Ada's. The new
-    // link goes only to the keys in the plan, so Cy loses access all the same.
     const removed = directory.mainIdOf(person)
-    if (plan.format === 1 && person === self)
-      throw new StoreError('ERR_USAGE', 'The owner cannot be removed. Hand the group over first.')
-    if (plan.format === 2 && removed === self)
-      throw new StoreError('ERR_USAGE', 'An owner cannot remove herself. Ask another owner.')
-    return { ...plan, people: plan.people.filter(({ id }) => id !== removed || id === self) }
+    if (removed === ownIdIn(group))
+      throw new StoreError(
+        'ERR_USAGE',
+        'An owner cannot remove herself. Hand the group over first, or ask another owner.'
+      )
+    return { ...plan, people: plan.people.filter(({ id }) => id !== removed) }
   }
 }
 
@@ -74,7 +65,7 @@ export function settingRole(person: string, role: Role): Decide {
     )
     if (!mayBePromoted && plan.people.some(each => each.id === id && each.role === role))
       return undefined
-    return withRole({ ...plan, format: 2 }, id, role, await nameOf(id, context))
+    return withRole(plan, id, role, await nameOf(id, context))
   }
 }
 
@@ -94,12 +85,8 @@ function checkRole(role: unknown): void {
     throw new StoreError('ERR_OPTIONS', "A role must be 'owner', 'member' or 'viewer'.")
 }
 
-/**
- * Returns the id under which the plan lists a person. In format 1, any device can state without a
- * signature that two keys are one person. Eve could thus make her key Ben's main id, in order to
- * get a role that is meant for him. So in format 1 only the exact id counts.
- */
+/** Returns the id under which the plan lists a person. */
 function listedId(plan: Plan, { directory }: ChangeContext, person: string): string | undefined {
-  const id = plan.format === 1 ? person : directory.mainIdOf(person)
+  const id = directory.mainIdOf(person)
   return plan.people.find(each => each.id === id)?.id
 }

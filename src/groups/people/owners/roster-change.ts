@@ -67,7 +67,7 @@ async function prepare(
   // `during` runs the group's peer for the time of the callback.
   const fetched = host.during(group.id, async peer => {
     await fetchMailbox(peer, isForced)
-    if (rosterOf(group) === undefined) mustHaveSynced(peer)
+    if (!rosterOf(group)?.replaces.length) mustHaveSynced(peer)
     const current = await currentEntries(peer, group)
     // With the option `history`, the owner's page ignores what a card claims without a valid
     // signature. The roster must list the same people as her page shows, so it ignores that too.
@@ -89,7 +89,6 @@ async function prepare(
   const directory = directoryOf(group, entries)
   const parent = rosterOf(group)
   const current: Plan = {
-    format: parent?.format ?? 1,
     people: directory.people,
     relays: host.relays ?? group.invite.relays,
     invitations: []
@@ -124,8 +123,8 @@ async function fetchMailbox(peer: Peer, isForced: boolean): Promise<void> {
 }
 
 /**
- * A group's first link has no roster, so only the cards say who the members are. A device that has
- * not received the cards would leave all members out of the new roster.
+ * Under a group's first link, only the cards say who has joined by that link. A device that has not
+ * received the cards would leave them all out of the new roster.
  */
 function mustHaveSynced(peer: Peer): void {
   if (peer.group().snapshot().firstSync === 'none')

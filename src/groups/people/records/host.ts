@@ -18,8 +18,7 @@
  * URL that gives another device of the same person her keyring.
  *
  * `PeopleHost` is the platform that this code runs on, and has nothing to do with the host of a
- * room. A *segment* is one signed file in a mailbox. A roster of format 1 knows one owner, and one
- * of format 2 gives each person a role.
+ * room. A *segment* is one signed file in a mailbox.
  */
 import type { RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'
 import type { Invite } from '../../../store/api/invite.ts'
@@ -32,7 +31,7 @@ import type { Farewell } from '../keys/farewell.ts'
 import type { Claim, InvitationAddress } from '../formats/invitation-list.ts'
 import type { KeyPair } from '../keys/person-key.ts'
 import type { SignatureCheck, SignedSegment } from '../formats/register.ts'
-import type { Roster } from '../formats/roster.ts'
+import type { RegisterAddress, Roster } from '../formats/roster.ts'
 import type { StoredEdit } from '../formats/edits-file.ts'
 
 export interface PeopleHost {
@@ -81,8 +80,7 @@ export interface Card {
   /** If set, `person` is only a further key of the person who has this id. */
   readonly sameAs?: string
   /**
-   * The signatures of the keys `person` and `sameAs`, which prove that both are one person's. They
-   * are needed with a roster of format 2, or with the option `history`.
+   * The signatures of the keys `person` and `sameAs`, which prove that both are one person's.
    */
   readonly signatures?: readonly string[]
   /** With the option `history`, `person` signs the card (`../cards/signed-cards.ts`). */
@@ -248,8 +246,8 @@ export interface PendingClaim extends ClaimedInvitation {
 export interface LinkState {
   readonly cluster: string
   /**
-   * The roster that has announced this link. A group's first link has no roster. Read it through
-   * `rosterOf`.
+   * The roster that has announced this link. A newcomer has yet to read it, and a link that an
+   * earlier release has made may have none. Read it through `rosterOf`.
    */
   readonly roster?: Roster | undefined
   /**
@@ -281,18 +279,14 @@ export interface LinkState {
  * other relays. Ben, who has been away for months, still looks there, and its last roster is his
  * forwarding address. So `../rosters/link-cleanup.ts` keeps the register alive.
  */
-export interface Forward {
-  readonly signer: string
-  readonly relays: readonly string[]
+export interface Forward extends RegisterAddress {
   /**
    * The register's last roster. Only the signer's device keeps it. A signed segment fits only on
    * top of the segments that came before it. So if a relay has other rosters in the register, the
    * signer signs this roster again.
    */
   readonly roster?: Roster
-  /**
-   * The signer's key, beside a `roster` of format 2. In format 1 it is one of the person's `keys`.
-   */
+  /** The key that signs `roster`. If it is missing, it is one of the person's `keys`. */
   readonly key?: KeyPair
   /** The wall time at which this device last read the register. */
   readonly visitedMs?: number

@@ -92,7 +92,7 @@ export function afterRoster(
   random: Randomness
 ): KnownGroup {
   const { keys, lockout, retired = [] } = membershipOf(group)
-  if (lockout === undefined || roster?.format !== 2) return group
+  if (lockout === undefined || roster === undefined) return group
   const old = [...keys, ...lockout.strays]
   const replacesOldKey = ({ formerIds = [] }: ListedPerson): boolean =>
     old.some(({ id }) => formerIds.includes(id))

@@ -13,9 +13,9 @@ import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
 import type { GroupPeople } from '../../api/people.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { KnownGroup, LockoutRequest } from './host.ts'
-import { isOwner, membershipOf, rosterOf, rosterWithRolesOf } from './membership.ts'
+import { isOwner, membershipOf, rankOf, roleOf, rosterOf } from './membership.ts'
 import { isKey, keyBytesOf, type KeyPair } from '../keys/person-key.ts'
-import { linkIdOf, peopleIn, rankIn, roleIn, roleRanks } from '../formats/roster.ts'
+import { formerIdsIn, linkIdOf, roleIn } from '../formats/roster.ts'
 import { listOf, objectOf, textUpTo, type Check } from '../../../dynamo/core/json-shapes.ts'
 
 /**
@@ -86,23 +86,15 @@ export function presentIdsOf(
   group: KnownGroup,
   cards: Cards
 ): readonly string[] {
-  const withRoles = rosterWithRolesOf(group)
-  const [roster, link] = [rosterOf(group), linkIdOf(group.invite)]
+  const link = linkIdOf(group.invite)
   // These ids were replaced by earlier lockouts. A thief may have their keys, so they never return.
-  const lockedOutIds = new Set(withRoles?.people.flatMap(person => person.formerIds ?? []))
+  const lockedOutIds = new Set(formerIdsIn(rosterOf(group)))
   if (lockedOutIds.has(newId) || oldIds.includes(newId)) return []
-  const present = new Set([
-    ...peopleIn(roster),
-    ...cards.filter(card => card.link === link).map(({ person }) => person)
-  ])
-  // Until a group has roles, it has one owner, whose id is in the link's field `roster`. That owner
-  // belongs to the group without an entry in the roster, and without a card.
-  const isSoleOwner = (id: string): boolean => !withRoles && id === group.invite.roster
-  const rankOf = (id: string): number =>
-    isSoleOwner(id) ? roleRanks.owner + 1 : rankIn(roster, id)
+  const isPresent = (id: string): boolean =>
+    roleOf(group, id) !== undefined || cards.some(card => card.person === id && card.link === link)
   return oldIds
-    .filter(id => (present.has(id) || isSoleOwner(id)) && !lockedOutIds.has(id))
-    .sort((a, b) => rankOf(b) - rankOf(a))
+    .filter(id => isPresent(id) && !lockedOutIds.has(id))
+    .sort((a, b) => rankOf(group, b) - rankOf(group, a))
 }
 
 /**

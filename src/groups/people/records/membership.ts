@@ -8,21 +8,21 @@
  * keys, the links that she has left, and a `LinkState` for the current link.
  *
  * Each link has a `cluster` name of its own. Two fields are called `roster`. `invite.roster` is the
- * id of the key that may sign the roster for the next link, which in a group without roles is the
- * owner's id. The `roster` of a `LinkState` is the signed roster that has announced the current
- * link.
+ * id of the *owners' key*, which may sign the roster for the next link. The `roster` of a
+ * `LinkState` is the signed roster that has announced the current link.
  *
  * A person has one or more key pairs in each group, and a public key is an *id*. Her devices share
  * those keys through a document called her *keyring*. In a *lockout*, she replaces them after
- * losing a device. A roster of format 1 knows one owner, who signs with her own key. One of format
- * 2 gives each person a role, and its owners share a signing key.
+ * losing a device.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Role } from '../../api/people.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import { afterLeaving, afterMeeting, afterSettingAside } from '../../../store/peer/left-links.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
 import {
   noText,
+  type Forward,
   type KnownGroup,
   type LinkState,
   type Membership,
@@ -31,14 +31,15 @@ import {
 import { foldersOfBoth } from './folders.ts'
 import { newKeyPair, type KeyPair, type Randomness } from '../keys/person-key.ts'
 import {
+  formerRegistersMax,
   historyMax,
   linkIdOf,
   ownersKeyIn,
   peopleIn,
-  rankIn,
   roleIn,
-  type Roster,
-  type RosterTwo
+  roleRanks,
+  type RegisterAddress,
+  type Roster
 } from '../formats/roster.ts'
 import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 import { isReadOnlySecret } from '../../../store/engine/input/read-only.ts'
@@ -148,10 +149,35 @@ export function rosterOf(group: KnownGroup): Roster | undefined {
   return membershipOf(group).link.roster
 }
 
-/** Returns the group's roster if it has format 2, which gives each person a role. */
-export function rosterWithRolesOf(group: KnownGroup): RosterTwo | undefined {
+/**
+ * Returns the role that the owners have given to an id. A link that an earlier release has made
+ * may have no roster. Its owners' key is then its founder's own key, and so names her.
+ */
+export function roleOf(group: KnownGroup, id: string): Role | undefined {
   const roster = rosterOf(group)
-  return roster?.format === 2 ? roster : undefined
+  if (roster !== undefined) return roleIn(roster, id)
+  return id === group.invite.roster ? 'owner' : undefined
+}
+
+/** Returns the rank of an id's role. An id without a role ranks below a viewer. */
+export function rankOf(group: KnownGroup, id: string): number {
+  const role = roleOf(group, id)
+  return role === undefined ? -1 : roleRanks[role]
+}
+
+/**
+ * Returns the registers that the group no longer uses: those that this device remembers, and those
+ * that it knows only from the roster, as a newcomer does.
+ */
+export function forwardsOf(group: KnownGroup): readonly Forward[] {
+  const { forwards } = membershipOf(group)
+  const named = rosterOf(group)?.formerRegisters ?? []
+  const unknown = named.filter(address => !forwards.some(each => isSameRegister(each, address)))
+  return [...forwards, ...unknown].slice(0, formerRegistersMax)
+}
+
+export function isSameRegister(one: RegisterAddress, other: RegisterAddress): boolean {
+  return one.signer === other.signer && hasSameJsonText(one.relays, other.relays)
 }
 
 /** Gives the person a key pair in this group, unless she has one. */
@@ -270,9 +296,7 @@ export function wasInvited(group: KnownGroup): boolean {
 
 export function isOwner(group: KnownGroup): boolean {
   const { keys, link } = membershipOf(group)
-  const isOwnerId = (id: string): boolean =>
-    link.roster?.format === 2 ? roleIn(link.roster, id) === 'owner' : id === group.invite.roster
-  return link.isRemoved !== true && keys.some(({ id }) => isOwnerId(id))
+  return link.isRemoved !== true && keys.some(({ id }) => roleOf(group, id) === 'owner')
 }
 
 /** Returns the id of the key that signs the next roster. Throws unless this person is an owner. */
@@ -284,7 +308,7 @@ export function mustOwn(group: KnownGroup): string {
     )
   if (isOwner(group)) return group.invite.roster
   const { invitation } = membershipOf(group)
-  const isInvitedAsOwner = rosterWithRolesOf(group)?.invitations.some(
+  const isInvitedAsOwner = rosterOf(group)?.invitations.some(
     ({ id, role, ending }) => id === invitation?.id && role === 'owner' && ending === undefined
   )
   throw new StoreError(
@@ -295,14 +319,19 @@ export function mustOwn(group: KnownGroup): string {
   )
 }
 
-/**
- * Returns the key that signs the group's next roster, if this person has it. In format 1 that is the
- * owner's own key. In format 2 it is unsealed from the roster, and is never among her `keys`.
- */
+/** Returns the owners' key, which signs the group's next roster, if this person has it. */
 export function ownersKeyOf(group: KnownGroup): KeyPair | undefined {
   const { keys, link } = membershipOf(group)
-  if (link.roster?.format === 2) return ownersKeyIn(link.roster, keys)
-  return keys.find(({ id }) => id === group.invite.roster)
+  const own = keys.find(({ id }) => id === group.invite.roster)
+  return own ?? (link.roster && ownersKeyIn(link.roster, keys))
+}
+
+/**
+ * True if the owners' key is the personal key of the one owner, as under a link that an earlier
+ * release has made. Nobody else may get that key: it opens each link that is sealed for her.
+ */
+export function isOwnersKeyPersonal(group: KnownGroup): boolean {
+  return roleOf(group, group.invite.roster ?? '') !== undefined
 }
 
 /**
@@ -310,28 +339,12 @@ export function ownersKeyOf(group: KnownGroup): KeyPair | undefined {
  * have the roster.
  */
 export function ownIdIn(group: KnownGroup): string | undefined {
-  const { keys, link } = membershipOf(group)
-  const ids = keys.map(({ id }) => id)
-  if (link.roster?.format === 2) return highestId(ids, link.roster)
-  return preferredId(ids, group.invite.roster, peopleIn(link.roster))
+  return mainIdAmong(idsOf(membershipOf(group).keys), group)
 }
 
-/**
- * Chooses the main id among the ids of one person. The owner's id wins, then the lowest id that the
- * roster lists, and then the lowest id of all.
- */
-export function preferredId(
-  ids: readonly string[],
-  owner: string | undefined,
-  listed: readonly string[]
-): string | undefined {
-  const sorted = ids.toSorted()
-  return sorted.find(id => id === owner) ?? sorted.find(id => listed.includes(id)) ?? sorted[0]
-}
-
-/** Works like `preferredId` for a roster of format 2: the lowest id with the highest role wins. */
-export function highestId(ids: readonly string[], roster: Roster): string | undefined {
-  return ids.toSorted().sort((a, b) => rankIn(roster, b) - rankIn(roster, a))[0]
+/** Chooses the main id among the ids of one person: the lowest of those with the highest role. */
+export function mainIdAmong(ids: readonly string[], group: KnownGroup): string | undefined {
+  return ids.toSorted().sort((a, b) => rankOf(group, b) - rankOf(group, a))[0]
 }
 
 export async function groupWithId(host: PeopleHost, id: string): Promise<KnownGroup> {

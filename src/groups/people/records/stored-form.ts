@@ -14,8 +14,8 @@
  *
  * The fields on the left mean this:
  *
- * - A *roster* is the signed announcement of a group's new link. Format 2 gives each person a role.
- *   A relay stores rosters as *segments*, and `seen` names those that the device has acted on.
+ * - A *roster* is the signed announcement of a group's new link. A relay stores rosters as
+ *   *segments*, and `seen` names those that the device has acted on.
  * - A *forward* is a place where the group's rosters were stored before it got another owner or
  *   other relays. A member who has been away still looks there, and the last roster there is her
  *   forwarding address. `key` is the key that has signed that roster.
@@ -29,7 +29,8 @@
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import { withKeptStorage, type LeftStorage } from '../../../store/peer/left-links.ts'
-import type { Roster, RosterTwo } from '../formats/roster.ts'
+import type { Roster } from '../formats/roster.ts'
+import { rosterFrom, type StoredRoster } from '../formats/stored-roster.ts'
 import type { KeyPair } from '../keys/person-key.ts'
 import type { Forward, KnownGroup, LinkState, Membership, OwnPerson } from './host.ts'
 
@@ -38,13 +39,15 @@ interface StoredStorage extends Invite {
   readonly setAsideByNewerRelease?: readonly Invite[]
 }
 
-interface StoredLinkState extends LinkState {
-  readonly rosterTwo?: RosterTwo | undefined
+interface StoredLinkState extends Omit<LinkState, 'roster'> {
+  readonly roster?: StoredRoster | undefined
+  readonly rosterTwo?: Roster | undefined
   readonly seenTwo?: readonly string[] | undefined
 }
 
-interface StoredForward extends Omit<Forward, 'key'> {
-  readonly last?: { readonly roster: Roster; readonly key: KeyPair }
+interface StoredForward extends Omit<Forward, 'roster' | 'key'> {
+  readonly roster?: StoredRoster
+  readonly last?: { readonly roster: StoredRoster; readonly key: KeyPair }
 }
 
 interface StoredMembership extends Omit<Membership, 'link' | 'forwards'> {
@@ -127,8 +130,10 @@ function storedStorageOf({ leftLinks, setAsideLinks, ...invite }: LeftStorage): 
   }
 }
 
-function linkStateFrom({ rosterTwo, seenTwo = [], ...link }: StoredLinkState): LinkState {
-  return { ...link, seen: [...link.seen, ...seenTwo], ...(rosterTwo && { roster: rosterTwo }) }
+function linkStateFrom(stored: StoredLinkState): LinkState {
+  const { rosterTwo, roster = rosterTwo, seenTwo = [], ...link } = stored
+  const seen = [...link.seen, ...seenTwo]
+  return { ...link, seen, ...(roster && { roster: rosterFrom(rosterTwo ?? roster) }) }
 }
 
 function storedLinkStateOf(link: LinkState): StoredLinkState {
@@ -137,8 +142,12 @@ function storedLinkStateOf(link: LinkState): StoredLinkState {
   return { ...rest, seen: [], rosterTwo: roster, ...(seen.length > 0 && { seenTwo: seen }) }
 }
 
-function forwardFrom({ last, ...forward }: StoredForward): Forward {
-  return { ...forward, ...last }
+function forwardFrom({ last, roster = last?.roster, ...forward }: StoredForward): Forward {
+  return {
+    ...forward,
+    ...(roster && { roster: rosterFrom(roster) }),
+    ...(last && { key: last.key })
+  }
 }
 
 function storedForwardOf(forward: Forward): StoredForward {

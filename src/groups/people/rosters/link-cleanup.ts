@@ -18,19 +18,19 @@ import { portableCipher } from '../../../store/mailbox/format/cipher.ts'
 import { mailboxKeys } from '../../../store/mailbox/format/keys.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
 import { until } from '../../../store/support/live.ts'
-import { writeRosterCopy } from '../cards/directory.ts'
 import type { Forward, KnownGroup, PeopleHost } from '../records/host.ts'
 import {
+  forwardsOf,
   groupWithId,
+  isSameRegister,
   membershipOf,
   rosterOf,
   updateGroup,
   withMembership
 } from '../records/membership.ts'
 import { attemptsMax, busyError, isAppended, listingAt, replacingAll } from '../formats/register.ts'
-import { logOf, rosterRegisters } from './roster-log.ts'
+import { keepLog, logOf, rosterRegisters } from './roster-log.ts'
 import { isBehind, repair } from './roster-sync.ts'
-import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 
 const forwardVisitEveryMs = 7 * 86_400_000
 const uploadMsMax = 60_000
@@ -51,9 +51,8 @@ export async function visitForwards(
   const nowMs = host.environment.wallMs()
   // One visit a week is enough, because a relay that has lost its data is noticed sooner: each
   // start reads the current register, and if that lacks rosters which this device has, the forwards
-  // are restored too (`roster-log.ts`). But after Ada has handed the group to Ben, the current
-  // register is his, and is empty until he signs a roster. A loss would not show there. So until
-  // then, each start visits the forwards.
+  // are restored too (`roster-log.ts`). But a loss does not show in a register that has no
+  // roster yet. So until it has one, each start visits the forwards.
   const hasOwnerSigned = logOf(group, group.invite.roster).length > 0
   const everyMs = hasOwnerSigned ? forwardVisitEveryMs : 0
   const currentLink = rosterOf(group)?.link
@@ -70,6 +69,10 @@ export async function visitForwards(
     await Promise.all(
       rosterRegisters(host, group, forward).map(async register => {
         const reading = { register, ...(await register.restore(logOf(group, forward.signer))) }
+        // A newcomer has no copy yet. Nobody replaces her copy, because a former owner can still
+        // write into that register.
+        if (logOf(group, forward.signer).length === 0 && reading.names.length > 0)
+          await keepLog(host, group, forward.signer, reading)
         if (roster === undefined) return
         const repaired = await repair(reading, roster)
         if (isBehind(repaired, roster)) throw busyError()
@@ -77,13 +80,13 @@ export async function visitForwards(
     )
     await updateGroup(host, group, latest =>
       withMembership(latest, {
-        forwards: membershipOf(latest).forwards.map(each =>
-          hasSameJsonText(each, forward) ? { ...each, visitedMs: nowMs } : each
+        forwards: forwardsOf(latest).map(each =>
+          isSameRegister(each, forward) ? { ...each, visitedMs: nowMs } : each
         )
       })
     )
   }
-  await Promise.all(membershipOf(group).forwards.filter(isWanted).map(visit))
+  await Promise.all(forwardsOf(group).filter(isWanted).map(visit))
 }
 
 /** Returns the replaced links whose mailboxes this device has undertaken to erase. */
@@ -105,7 +108,6 @@ export function linksToErase(group: KnownGroup): readonly Invite[] {
 export async function eraseOldMailboxes(host: PeopleHost, id: string, peer: Peer): Promise<void> {
   const group = await groupWithId(host, id)
   if (linksToErase(group).length === 0 || peer.cluster !== group.invite.cluster) return
-  await writeRosterCopy(peer, group)
   if (!(await hasUploaded(host, peer))) return
   // A former relay may be gone for good. So all erasures run to their end before a failure is
   // thrown.

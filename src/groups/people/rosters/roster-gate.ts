@@ -51,6 +51,8 @@ export function mustHaveLink(group: KnownGroup): void {
 
 export class RosterGate implements NetworkGate {
   readonly isOpen: Cell<boolean> = cell(false)
+  /** The group as the last successful check has found it. */
+  readonly checked: Cell<KnownGroup | undefined> = cell<KnownGroup | undefined>(undefined)
   readonly #host: PeopleHost
   readonly #group: KnownGroup
   /** The sockets to the roster of this link's owner, by relay. */
@@ -136,6 +138,7 @@ export class RosterGate implements NetworkGate {
       this.#checkedWallMs = askedWallMs
       if (this.#isExpired) throw new StoreError('ERR_MAILBOX', 'The relay has answered too late.')
       this.isOpen.set(true)
+      this.checked.set(group)
     } catch (error) {
       this.isOpen.set(false)
       throw error

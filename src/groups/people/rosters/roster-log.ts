@@ -21,11 +21,9 @@
 import type { Forward, KnownGroup, PeopleHost } from '../records/host.ts'
 import { membershipOf, ownersKeyOf, updateGroup, withMembership } from '../records/membership.ts'
 import { missingFrom, Register, type Reading, type SignedSegment } from '../formats/register.ts'
-import { isRoster, rosterKeys, type Roster } from '../formats/roster.ts'
+import { formerRegistersMax, rosterKeys, type Roster } from '../formats/roster.ts'
+import { parsedRoster } from '../formats/stored-roster.ts'
 import { withSocketFallback } from './socket-fallback.ts'
-
-/** A device remembers this many former owners and former relays of a group. See `Forward`. */
-export const forwardsMax = 16
 
 /** What one relay has answered, with the register through which that relay can be written. */
 export interface RosterReading extends Reading<Roster> {
@@ -45,7 +43,7 @@ export function rosterRegisters(
   const keys = rosterKeys(group.invite, signer, [key ?? [], membershipOf(group).keys].flat())
   return (host.relays ?? relays).map(relay => {
     const port = withSocketFallback(host.mailbox(relay, signer), host.environment)
-    return new Register(port, keys, isRoster, host.isSigned)
+    return new Register(port, keys, parsedRoster, host.isSigned)
   })
 }
 
@@ -71,7 +69,7 @@ export async function keepLog(
     await updateGroup(host, group, latest => {
       const others = membershipOf(latest).logs.filter(log => log.signer !== signer)
       return withMembership(latest, {
-        logs: [{ signer, segments }, ...others.slice(0, forwardsMax)]
+        logs: [{ signer, segments }, ...others.slice(0, formerRegistersMax)]
       })
     })
   } catch (error) {

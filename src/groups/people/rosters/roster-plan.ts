@@ -3,11 +3,11 @@
  * with which role, and at which relays. The roster is her signed announcement of a new invite link,
  * *sealed* (encrypted) for each of those people (`../formats/roster.ts`).
  *
- * In format 1, the one owner signs with her own key. In format 2, the owners share the *owners'
- * key*, which the roster seals for each of them. If Ada demotes Ben, he still has that key, and
- * could sign rosters for good. So each change of the owners makes a new key.
+ * The owners share the *owners' key*, which the roster seals for each of them. If Ada demotes Ben,
+ * he still has that key, and could sign rosters for good. So a new link with other owners comes
+ * with a new key.
  */
-import { StoreError } from '../../../dynamo/core/errors.ts'
+import { assert, StoreError } from '../../../dynamo/core/errors.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Role } from '../../api/people.ts'
 import type { Environment } from '../../../store/support/environment.ts'
@@ -16,37 +16,43 @@ import { hide, namesKeyOf } from '../keys/hidden-text.ts'
 import {
   invitationEntriesIn,
   entryOf,
+  isOpen,
   ownedInvitations,
   type OwnedInvitation
 } from '../formats/invitation-list.ts'
 import type { KnownGroup } from '../records/host.ts'
-import { idsIn, membershipOf, ownersKeyOf, ownIdIn, rosterOf } from '../records/membership.ts'
+import {
+  forwardsOf,
+  idsIn,
+  isOwnersKeyPersonal,
+  isSameRegister,
+  membershipOf,
+  ownersKeyOf,
+  ownIdIn
+} from '../records/membership.ts'
 import { newKeyPair, type KeyPair, type Randomness } from '../keys/person-key.ts'
 import {
   formerIdsPerPersonMax,
+  formerRegistersMax,
   historyOf,
   isRoster,
   linkIdOf,
   listedIn,
   nextLink,
-  nextRoster,
   ownersIn,
-  peopleIn,
   roleRanks,
   sealLink,
   sealOwnersKey,
   type ListedPerson,
   type PersonEntry,
-  type Roster,
-  type RosterTwo
+  type RegisterAddress,
+  type Roster
 } from '../formats/roster.ts'
 
 const peoplePerSlice = 8
 
 export interface Plan {
-  /** The format of the next roster. A group can move from format 1 to 2, but never back. */
-  readonly format: 1 | 2
-  /** The people who stay. In format 1, exactly one is an owner, and none is a viewer. */
+  /** The people who stay. */
   readonly people: readonly ListedPerson[]
   readonly relays: readonly string[]
   /**
@@ -67,31 +73,32 @@ export interface Draft {
   readonly newKey?: KeyPair
 }
 
+/** Returns the roster of a link that replaces none. It lists only the founder. */
+export function firstRoster(
+  invite: Invite,
+  founder: string,
+  ownersKey: KeyPair,
+  random: Randomness
+): Roster {
+  const entry = personEntryOf({ id: founder, role: 'owner' }, invite, ownersKey, random)
+  assert(entry !== undefined, "a founder's id is no key")
+  return {
+    format: 2,
+    link: linkIdOf(invite),
+    replaces: [],
+    owner: ownersKey.id,
+    maker: founder,
+    relays: invite.relays,
+    people: [entry],
+    invitations: []
+  }
+}
+
 /**
  * Makes a new link, and the roster that announces it. `parents` are the rosters that it follows.
  * There are two of them if it merges a fork (`mergedPlan`).
  */
 export async function draftOf(
-  group: KnownGroup,
-  parents: readonly Roster[],
-  plan: Plan,
-  environment: Environment
-): Promise<Draft> {
-  if (plan.format === 2 || rosterOf(group)?.format === 2)
-    return draftInFormatTwo(group, parents, plan, environment)
-  const [owner = ''] = ownerIdsOf(plan.people)
-  const people = plan.people.map(({ id }) => id)
-  const roster = nextRoster(
-    group.invite,
-    parents,
-    { people, owner, relays: plan.relays },
-    environment
-  )
-  if (peopleIn(roster).includes(owner)) return { roster }
-  throw new StoreError('ERR_NOT_FOUND', 'The new owner must be a member of the group.')
-}
-
-async function draftInFormatTwo(
   group: KnownGroup,
   parents: readonly Roster[],
   { people: planned, relays, invitations }: Plan,
@@ -101,31 +108,39 @@ async function draftInFormatTwo(
   // the key of her former id, so no link is sealed for that id.
   const formerIds = new Set(planned.flatMap(person => person.formerIds ?? []))
   const people = planned.filter(({ id }) => !formerIds.has(id))
-  const keptKey = keepsOwnersKey(rosterOf(group), people) ? ownersKeyOf(group) : undefined
+  const keepsKey = !isOwnersKeyPersonal(group) && parents.every(each => hasSameOwners(each, people))
+  const keptKey = keepsKey ? ownersKeyOf(group) : undefined
   const ownersKey = keptKey ?? newKeyPair(environment)
   const invite = { ...nextLink(group.invite, environment), relays, roster: ownersKey.id }
-  const link = linkIdOf(invite)
-  const entries = await sealInSlices(environment, people, person => {
-    const entry = personEntryOf(person, invite, environment)
-    if (entry?.role !== 'owner') return entry
-    return { ...entry, sealedKey: sealOwnersKey(ownersKey, entry.id, link, environment) }
-  })
+  const entries = await sealInSlices(environment, people, person =>
+    personEntryOf(person, invite, ownersKey, environment)
+  )
   if (ownerIdsOf(entries).length === 0)
     throw new StoreError('ERR_USAGE', 'A group needs an owner. Make somebody else an owner first.')
-  const roster: RosterTwo = {
+  const roster: Roster = {
     format: 2,
-    link,
+    link: linkIdOf(invite),
     replaces: historyOf(group.invite, parents),
     owner: ownersKey.id,
     maker: makerAmong(people, group),
     relays,
     people: entries,
-    invitations: invitations.map(each => entryOf(each, invite, ownersKey, environment))
+    invitations: invitations.map(each => entryOf(each, invite, ownersKey, environment)),
+    formerRegisters: registersBefore({ signer: ownersKey.id, relays }, group)
   }
   // A roster that its readers refuse would stop the group for good.
   if (!isRoster(roster))
     throw new StoreError('ERR_QUOTA', 'Nothing was changed: the group has too many people.')
   return keptKey === undefined ? { roster, newKey: ownersKey } : { roster }
+}
+
+/** Returns the group's registers up to now, newest first, except the `next` one. */
+function registersBefore(next: RegisterAddress, group: KnownGroup): readonly RegisterAddress[] {
+  const { roster: signer = '', relays } = group.invite
+  return [{ signer, relays }, ...forwardsOf(group)]
+    .map(each => ({ signer: each.signer, relays: each.relays }))
+    .filter(each => !isSameRegister(each, next))
+    .slice(0, formerRegistersMax)
 }
 
 /** A seal takes milliseconds, so the page gets a turn after each slice of people. */
@@ -143,10 +158,14 @@ export async function sealInSlices(
   return entries
 }
 
-/** Seals `invite` for one person. Returns `undefined` if her id is no valid public key. */
+/**
+ * Seals `invite` for one person, and the owners' key if she is an owner. Returns `undefined` if her
+ * id is no valid public key.
+ */
 export function personEntryOf(
   { id, role, name, formerIds = [] }: ListedPerson,
   invite: Invite,
+  ownersKey: KeyPair,
   random: Randomness
 ): PersonEntry | undefined {
   const sealed = sealLink(invite, role, id, random)
@@ -156,23 +175,28 @@ export function personEntryOf(
     sealed,
     role,
     ...(name !== undefined && { hiddenName: hide(namesKeyOf(invite), name, random) }),
-    ...(formerIds.length > 0 && { formerIds: formerIds.slice(-formerIdsPerPersonMax) })
+    ...(formerIds.length > 0 && { formerIds: formerIds.slice(-formerIdsPerPersonMax) }),
+    ...(role === 'owner' && { sealedKey: sealOwnersKey(ownersKey, id, linkIdOf(invite), random) })
   }
 }
 
-/** True if exactly the people who know the current owners' key are the next owners. */
-function keepsOwnersKey(current: Roster | undefined, people: readonly ListedPerson[]): boolean {
-  if (current?.format !== 2 || hasMakerSteppedDown(current)) return false
-  return ownersIn(current).toSorted().join() === ownerIdsOf(people).toSorted().join()
+/**
+ * True if exactly the people who may know this roster's owners' key are the next owners. An invited
+ * owner may know it, from an amendment that the relay has lost and this device has never seen.
+ */
+function hasSameOwners(roster: Roster, next: readonly ListedPerson[]): boolean {
+  const awaitsOwner = roster.invitations.some(each => isOpen(each) && each.role === 'owner')
+  if (awaitsOwner || hasMakerSteppedDown(roster)) return false
+  return ownersIn(roster).toSorted().join() === ownerIdsOf(next).toSorted().join()
 }
 
 /**
- * True if this roster has format 2, and the person who has made it is no owner in it. Say that Ada
- * hands a group with roles over to Ben. Ada's device has generated the roster's link and owners'
- * key, and so knows them. Ben must therefore replace both.
+ * True if the person who has made this roster is no owner in it. Say that Ada hands a group over to
+ * Ben. Ada's device has generated the roster's link and owners' key, and so knows them. Ben must
+ * therefore replace both.
  */
 export function hasMakerSteppedDown(roster: Roster | undefined): boolean {
-  return roster?.format === 2 && !ownersIn(roster).includes(roster.maker)
+  return roster !== undefined && !ownersIn(roster).includes(roster.maker)
 }
 
 /** Returns the id that this device's person has in the next roster. */
@@ -222,7 +246,7 @@ export function mergedPlan(group: KnownGroup, own: Roster, fork: Roster): Plan {
     const endingByInviter = ownerIdsOf(people).includes(each.inviter) ? undefined : 'withdrawn'
     return { ...each, ending: each.ending ?? endingInFork ?? endingByInviter }
   })
-  return { format: own.format, people, relays: own.relays, invitations }
+  return { people, relays: own.relays, invitations }
 }
 
 function isSameOrSuccessor(later: ListedPerson, earlier: ListedPerson): boolean {

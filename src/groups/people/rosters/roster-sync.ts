@@ -9,11 +9,9 @@
  * signed, and that names the link as replaced. An older roster cannot name a newer link, so a relay
  * that is restored from a backup cannot lead a device back.
  *
- * Rosters have two formats. In format 1 the group has one owner, who signs with her own key. In
- * format 2 each person has a role, and the owners share a signing key. Either way, the code calls
- * the id of the signing key `signer`. A roster's field `owner` is such an id too: it names the key
- * that must sign the next roster. An owner can add people or invitations to a roster of format 2
- * without replacing its link, which is an *amendment*.
+ * The owners share a signing key, whose id the code calls `signer`. A roster's field `owner` is such
+ * an id too: it names the key that must sign the next roster. An owner can add people or
+ * invitations to a roster without replacing its link, which is an *amendment*.
  *
  * Each relay stores a signer's rosters in a *register* (`../formats/register.ts`). That is a list
  * of signed files (*segments*) with one roster each, to which an owner appends by compare-and-swap.
@@ -54,26 +52,19 @@ import { isOpenIn } from '../formats/invitation-list.ts'
 import { afterRoster } from '../records/lockout-keys.ts'
 import type { KeyPair } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, stragglerMsMax } from '../formats/register.ts'
-import { withAmendments, withEntries } from '../formats/roster-amendment.ts'
+import { withAmendments, withEntries, type Entries } from '../formats/roster-amendment.ts'
 import { latestAfter, newestRoster } from './roster-chain.ts'
+import { keepLog, logOf, restoreLog, rosterRegisters, type RosterReading } from './roster-log.ts'
 import {
-  forwardsMax,
-  keepLog,
-  logOf,
-  restoreLog,
-  rosterRegisters,
-  type RosterReading
-} from './roster-log.ts'
-import {
+  formerRegistersMax,
   haveForked,
   historyMax,
   inviteIn,
   isRoster,
   linkIdOf,
-  type Roster,
-  type RosterTwo
+  type Roster
 } from '../formats/roster.ts'
-import { draftOf, mergedPlan, type Draft } from './roster-plan.ts'
+import { draftOf, firstRoster, mergedPlan, type Draft } from './roster-plan.ts'
 import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 
 export interface RosterCheck {
@@ -176,7 +167,7 @@ async function followOrRepair(
   // signing key for her. She needs that key to repair a relay, but the readings' client objects
   // (`register`) were made without it, and cannot sign. So she stores the roster, and the caller
   // reads again with new ones.
-  if (roster?.format === 2 && roster !== known && isOwner(withLinkState(group, learned))) {
+  if (roster !== known && isOwner(withLinkState(group, learned))) {
     await updateGroup(host, group, latest => withLinkState(latest, learned))
     return undefined
   }
@@ -186,7 +177,6 @@ async function followOrRepair(
     await markSeen(host, group, readings, learned)
     return readings
   }
-  if (roster !== known) await updateGroup(host, group, latest => withLinkState(latest, learned))
   return repairAsOwner(host, { group, readings }, signer, roster)
 }
 
@@ -239,20 +229,21 @@ async function followAsGuest(host: PeopleHost, group: KnownGroup): Promise<Known
 }
 
 /**
- * Adds entries to the roster of the current link (`../formats/roster-amendment.ts`), which must have format 2.
- * `entriesFor` runs again if another owner commits first.
+ * Adds entries to the roster of the current link (`../formats/roster-amendment.ts`). A link that has
+ * no roster gets its first one here. `entriesFor` runs again if another owner commits first.
  */
 export async function amendRoster(
   host: PeopleHost,
   id: string,
-  entriesFor: (group: KnownGroup, roster: RosterTwo) => Entries | Promise<Entries>
+  entriesFor: (group: KnownGroup, roster: Roster, ownersKey: KeyPair) => Entries | Promise<Entries>
 ): Promise<void> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const { group, readings } = await checkRoster(host, id)
     const signer = mustOwn(group)
-    const [roster, [first]] = [rosterOf(group), readings]
-    assert(roster?.format === 2 && first !== undefined, 'a roster cannot be amended')
-    const amended = withEntries(roster, await entriesFor(group, roster))
+    const [ownersKey, [first]] = [ownersKeyOf(group), readings]
+    assert(ownersKey !== undefined && first !== undefined, 'a roster cannot be amended')
+    const roster = rosterOf(group) ?? firstRoster(group.invite, signer, ownersKey, host.environment)
+    const amended = withEntries(roster, await entriesFor(group, roster, ownersKey))
     if (amended === roster) return
     // A roster that its readers refuse would stop the group for good.
     if (!isRoster(amended))
@@ -268,8 +259,6 @@ export async function amendRoster(
   }
   throw busyError()
 }
-
-type Entries = Pick<RosterTwo, 'people' | 'invitations'>
 
 /**
  * Commits a roster by a compare-and-swap at the first relay that has answered. Resolves to false if
@@ -365,19 +354,18 @@ function follow(
     const staysInSameRegister = roster.owner === signer && hasSameJsonText(roster.relays, relays)
     if (staysInSameRegister) return moved
     const forward = { signer, relays, ...lastRosterFor(latest, roster) }
-    return withMembership(moved, { forwards: [forward, ...forwards].slice(0, forwardsMax) })
+    return withMembership(moved, { forwards: [forward, ...forwards].slice(0, formerRegistersMax) })
   })
 }
 
 /**
  * Returns the fields that only an owner's device adds to a `Forward`: the last roster of the old
- * register, and in format 2 the owners' key. If a relay loses that roster, she can then sign it
+ * register, and the key that signs it. If a relay loses that roster, she can then sign it
  * again, and members who have been away still find the new link.
  */
 function lastRosterFor(group: KnownGroup, roster: Roster): Pick<Forward, 'roster' | 'key'> {
   const key = isOwner(group) ? ownersKeyOf(group) : undefined
-  if (key === undefined) return {}
-  return roster.format === 1 ? { roster } : { roster, key }
+  return key === undefined ? {} : { roster, key }
 }
 
 /** Remembers the newest segment of each relay, so that the next check need not fetch it. */

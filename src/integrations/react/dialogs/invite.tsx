@@ -4,9 +4,10 @@
  */
 /** @jsxImportSource react */
 import { useState, type ReactNode } from 'react'
+import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { Group } from '../../../groups/api/groups.ts'
 import type { Role } from '../../../groups/api/people.ts'
-import { Choice, Dialog, TextForm } from './controls.tsx'
+import { ActionButton, Choice, Dialog, TextForm } from './controls.tsx'
 import { Link } from './link.tsx'
 import { nameLengthMax } from './name-form.tsx'
 import { useDialogs, type Closable } from './provider.tsx'
@@ -21,14 +22,17 @@ export function InviteDialog({ group, onClose }: Closable & { readonly group: Gr
   const [role, setRole] = useState<Role>('member')
   // `invited` is set when the form is submitted, and gets its `link` once the invitation is made.
   const [invited, setInvited] = useState<{ name: string; link?: string }>()
-  const invite = async (name: string) => {
+  // Is set if the group must first get a new link, which the owner has to confirm.
+  const [askedFor, setAskedFor] = useState<string>()
+  const invite = async (name: string, force = false) => {
     setInvited({ name })
     try {
-      const { link } = await groups.people.invite(group.id, { name, role, page })
+      const { link } = await groups.people.invite(group.id, { name, role, page, force })
       setInvited({ name, link })
     } catch (error) {
       setInvited(undefined)
-      throw error
+      if (force || !isStoreError(error) || error.details['needsForce'] !== true) throw error
+      setAskedFor(name)
     }
   }
   // The `key` makes React mount a new `Dialog` for the second step, instead of reusing the first.
@@ -38,6 +42,15 @@ export function InviteDialog({ group, onClose }: Closable & { readonly group: Gr
         <Link link={invited.link} />
         <p>{words.aboutInvitation}</p>
         {role === 'owner' && <p>{words.aboutInvitedOwner}</p>}
+      </Dialog>
+    )
+  if (askedFor !== undefined)
+    return (
+      <Dialog key='ask' title={words.askLinkToInvite.title} onClose={onClose}>
+        <p>{words.askLinkToInvite.text}</p>
+        <ActionButton className='primary danger' action={() => invite(askedFor, true)}>
+          {words.askLinkToInvite.action}
+        </ActionButton>
       </Dialog>
     )
   return (

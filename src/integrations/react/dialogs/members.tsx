@@ -28,7 +28,7 @@ export function MembersDialog({ group, peer, onClose }: GroupProps & Closable): 
   if (asked) return <ConfirmChange {...asked} onClose={() => setAsked(undefined)} />
   const ask = (question: Question, change: Change) => setAsked({ question, change })
   const controlsOf = (person: Person) => {
-    const role = person.role ?? (person.isOwner ? 'owner' : 'member')
+    const role = person.role ?? 'member'
     // A group keeps at least one owner, so the last one has no controls.
     const isOnlyOwner = person.isOwner && !members.some(each => each !== person && each.isOwner)
     if (!group.isOwner || isOnlyOwner) return <span className='badge'>{words.roles[role]}</span>
@@ -51,7 +51,7 @@ export function MembersDialog({ group, peer, onClose }: GroupProps & Closable): 
         {group.isOwner &&
           invitations.map(each => <Invited key={each.id} groupId={group.id} invitation={each} />)}
       </ul>
-      {/* `roster` is the id of the group's owner. A link without it has no owner. */}
+      {/* `roster` is the id of the owners' key. A link without it has no owner. */}
       {group.invite.roster === undefined && <p>{words.hasNoOwner}</p>}
       {group.isOwner && members.length > 1 && (
         <button className='plain aside' onClick={() => setHandingOver(!isHandingOver)}>

@@ -77,6 +77,11 @@ const inviteWords = (group: string) => ({
   sendTo: (name: string) => `Send this to ${name}`,
   aboutInvitation:
     'It works once, within 14 days, and is shown only now. Withdraw it under “Members”.',
+  askLinkToInvite: {
+    title: `This ${group} needs a new link first`,
+    text: 'This is needed once. All members stay. The present link stops working, also for people who only view by it.',
+    action: 'Replace the link and invite'
+  },
   aboutInvitedOwner: `They become an owner when you next open the ${group} after they join.`
 })
 

@@ -10,9 +10,9 @@ export const isRemoved = ({ group }: PersonDevice): boolean =>
 export const namesAt = async (device: PersonDevice) =>
   (await device.people()).members.map(({ name }) => name).toSorted()
 
-export async function flat(relays = [relayUrl]) {
+export async function flat(relays = [relayUrl], stored?: 'without a roster') {
   const world = new PeopleWorld('a flat')
-  const ada = await world.join('Ada', world.newInvite(relays), 'owner')
+  const ada = await world.join('Ada', world.newInvite(relays), stored ? 'earlier owner' : 'owner')
   const { invite } = ada.group
   const [ben, cy] = [await world.join('Ben', invite), await world.join('Cy', invite)]
   const remove = (removed: PersonDevice, by = ada, force = false) =>

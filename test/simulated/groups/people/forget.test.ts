@@ -70,9 +70,10 @@ test.for(['the same', 'a newer', "a later owner's"])(
 
 test("the owner's id is not retired", async () => {
   const { world, invite, ada, ben } = await flat()
+  const founder = idOf(ada)
   await leave(world, ada)
   await comeBack(world, ada, invite)
-  expect(await idsAt(world, ben)).toContain(invite.roster)
+  expect(await idsAt(world, ben)).toContain(founder)
   expect(isOwner(ada.group)).toBe(false)
 })
 

@@ -87,6 +87,7 @@ test('a guest comes with nobody online, once, and under the name that the owner 
 
 test('an owner whose page is open sees the guest arrive', async () => {
   const { world, ada, invite, accept } = await inviting()
+  await world.arrive(ada)
   const invitation = await invite('Gran', 'viewer')
   await world.cluster.run(60_000)
   await accept(invitation)

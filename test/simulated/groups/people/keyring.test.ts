@@ -5,6 +5,7 @@ import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import { DevicePerson } from '../../../../src/groups/people/device-person.ts'
 import { withSomeKey } from '../../../../src/groups/people/records/membership.ts'
 import { pause } from '../../../../src/store/support/pause.ts'
+import { changeInFormatOne } from '../../../stories/people/earlier-groups.ts'
 import { flat, idOf, isRemoved, namesAt, relayUrl } from './flat.ts'
 
 const labelsAt = ({ records }: PersonDevice) => records.groups.map(({ name }) => name).toSorted()
@@ -133,7 +134,7 @@ test('a removal holds if the person has linked her devices since the owner saw h
 })
 
 test('a member stays in the group while his two devices disagree about his id', async () => {
-  const { world, invite, ada, cy, remove } = await flat()
+  const { world, invite, ada, ben, cy, remove } = await flat([relayUrl], 'without a roster')
   const devices = [world.newDevice(), world.newDevice()] as const
   for (const device of devices) {
     device.add(invite)
@@ -143,7 +144,7 @@ test('a member stays in the group while his two devices disagree about his id', 
   const [laptop, phone] = idOf(devices[0]) < idOf(devices[1]) ? devices : [devices[1], devices[0]]
   await world.settled(phone.person.setName('Dee'))
   await world.visit(phone)
-  await world.settled(ada.person.handOver(ada.group.id, idOf(cy)))
+  await world.settled(changeInFormatOne(ada, [ada, ben, cy, phone].map(idOf), idOf(cy)))
   await world.visit(phone)
   laptop.records.groups = [{ ...laptop.group, invite: phone.group.invite }]
   await world.link(phone, laptop)

@@ -388,8 +388,7 @@ test('a request needs the old key, and one that the thief has wiped is put back'
   await lockOut(tablet)
   const { host } = phone.app
   const keys = requestRegisterKeys(phone.group.invite)
-  const isAnything = (value: unknown): value is unknown => value !== undefined
-  const register = new Register(host.mailbox(relayUrl, keys.id), keys, isAnything)
+  const register = new Register(host.mailbox(relayUrl, keys.id), keys, text => text)
   const { names } = await world.settled(register.read([]))
   await world.settled(register.write(names, 'nonsense', host.environment))
   const forged = {

@@ -96,6 +96,7 @@ test('an owner whose clock is ahead ends the open invitations, and loses no gues
 
 test("an owner's page reads many open invitations within a budget of requests", async () => {
   const { world, relay, ada, invite } = await inviting()
+  await world.arrive(ada)
   for (let count = 0; count < 20; count++) await invite('Dee')
   const opened = vi.spyOn(relay, 'mailbox')
   async function requestsIn(durationMs: number) {
@@ -119,7 +120,7 @@ test('the page gets a turn while a link is sealed for many people', async () => 
   const members = Array.from({ length: 30 }, (): ListedPerson => {
     return { id: newKeyPair(environment).id, role: 'member' }
   })
-  const plan: Plan = { format: 2, people: [owner, ...members], relays: [relayUrl], invitations: [] }
+  const plan: Plan = { people: [owner, ...members], relays: [relayUrl], invitations: [] }
   const order: string[] = []
   environment.schedule(0, () => order.push('page'))
   const draft = draftOf(ada.group, [], plan, environment).finally(() => order.push('draft'))

@@ -4,19 +4,15 @@ import { visitMs } from '../../../stories/people/people-world.ts'
 import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import { mailboxKeys } from '../../../../src/store/mailbox/format/keys.ts'
 import { directoryList, writeCard } from '../../../../src/groups/people/cards/directory.ts'
-import { membershipOf } from '../../../../src/groups/people/records/membership.ts'
+import { ownersKeyOf, membershipOf } from '../../../../src/groups/people/records/membership.ts'
 import { newKeyPair } from '../../../../src/groups/people/keys/person-key.ts'
 import { listingAt, Register } from '../../../../src/groups/people/formats/register.ts'
 import { gateMs } from '../../../../src/groups/people/rosters/roster-gate.ts'
-import {
-  isRoster,
-  linkIdOf,
-  nextRoster,
-  rosterKeys
-} from '../../../../src/groups/people/formats/roster.ts'
-import { isCount } from '../../../../src/dynamo/core/json-shapes.ts'
+import { isRoster, linkIdOf, rosterKeys } from '../../../../src/groups/people/formats/roster.ts'
 import { long } from '../../../setup/sample.ts'
 import { dayMs } from '../../../setup/groups/visiting-group.ts'
+import { rosterOfFormatOne } from '../../../stories/people/earlier-groups.ts'
+import { parsedRoster } from '../../../../src/groups/people/formats/stored-roster.ts'
 import { flat, idOf, isRemoved, namesAt, relayUrl } from './flat.ts'
 
 type Flat = Awaited<ReturnType<typeof flat>>
@@ -25,19 +21,20 @@ type Flat = Awaited<ReturnType<typeof flat>>
 async function forgeRoster(
   { world, relay, invite }: Flat,
   forger: PersonDevice,
-  people: readonly PersonDevice[]
+  people: readonly PersonDevice[],
+  [key] = membershipOf(forger.group).keys
 ) {
   const [owner, { environment }] = [idOf(forger), forger.app.host]
-  const keys = rosterKeys(invite, owner, membershipOf(forger.group).keys)
-  const roster = nextRoster(
+  const keys = rosterKeys(invite, key!.id, [key!])
+  const roster = rosterOfFormatOne(
     invite,
     [],
     { owner, people: people.map(idOf), relays: invite.relays },
     environment
   )
-  const port = relay.mailbox(owner)
+  const port = relay.mailbox(keys.id)
   await world.settled(
-    new Register(port, keys, isRoster).write(
+    new Register(port, keys, parsedRoster).write(
       await world.settled(listingAt(port)),
       roster,
       environment
@@ -135,7 +132,7 @@ test('a member cannot stop her removal by bad cards or by an unreadable mailbox'
   const keys = mailboxKeys(invite.secret, invite.cluster)
   const port = relay.mailbox(keys.id)
   await world.settled(
-    new Register(port, keys, isCount).write(
+    new Register(port, keys, Number).write(
       await world.settled(listingAt(port)),
       7,
       cy.app.host.environment
@@ -199,12 +196,13 @@ test('a former owner can mislead only a device that has not visited since the ha
   const group = await flat()
   const { world, invite, ada, ben, cy, remove } = group
   const absent = await world.join('Dee', invite)
+  const key = ownersKeyOf(ada.group)!
   await world.settled(ada.person.handOver(ada.group.id, idOf(ben)))
   const newcomer = await world.join('Eli', ada.group.invite)
   expect(await namesAt(newcomer)).toEqual(['Ada', 'Ben', 'Cy', 'Dee', 'Eli'])
   await world.visit(cy)
   await remove(ada, ben)
-  await forgeRoster(group, ada, [ada, cy, absent])
+  await forgeRoster(group, ada, [ada, cy, absent], [key])
   for (const device of [cy, absent]) await world.visit(device)
   expect(cy.group.invite).toEqual(ben.group.invite)
   expect(absent.group.invite.roster).toBe(idOf(ada))
@@ -295,8 +293,8 @@ test('a relay stores no name and no link of a roster or a keyring', async () => 
   const disk = [...relay.snapshot()]
     .map(([name, bytes]) => name + new TextDecoder().decode(bytes))
     .join()
-  expect(disk).toContain(idOf(ada))
-  for (const secret of ['Lovelace', idOf(ben), ada.group.invite.secret])
+  expect(disk).toContain(ada.group.invite.roster)
+  for (const secret of ['Lovelace', idOf(ada), idOf(ben), ada.group.invite.secret])
     expect(disk).not.toContain(secret)
 })
 

@@ -1,4 +1,4 @@
-/** Owners, members and viewers: the stories of a group whose roster has format 2. */
+/** Owners, members and viewers. */
 import { expect, test } from 'vitest'
 import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import type { Role } from '../../../../src/groups/api/people.ts'
@@ -16,8 +16,9 @@ import {
 import { newKeyPair, type KeyPair } from '../../../../src/groups/people/keys/person-key.ts'
 import { changeRoster } from '../../../../src/groups/people/owners/roster-change.ts'
 import { rosterRegisters } from '../../../../src/groups/people/rosters/roster-log.ts'
-import { linkIdOf, nextRoster, peopleIn } from '../../../../src/groups/people/formats/roster.ts'
+import { linkIdOf, peopleIn } from '../../../../src/groups/people/formats/roster.ts'
 import { sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
+import { rosterOfFormatOne } from '../../../stories/people/earlier-groups.ts'
 import { flat, idOf, isRemoved } from './flat.ts'
 import { storedGroupOf } from '../../../../src/groups/people/records/stored-form.ts'
 import { storedKeyringOf } from '../../../../src/groups/people/keyrings/keyring-format.ts'
@@ -44,7 +45,7 @@ async function twoOwners(relays?: string[]) {
     const { invite } = victim.group
     const { host } = forger.app
     const plan = { owner: idOf(forger), people: [forger, victim].map(idOf), relays: invite.relays }
-    const roster = nextRoster(invite, [], plan, host.environment)
+    const roster = rosterOfFormatOne(invite, [], plan, host.environment)
     const place = { signer: key.id, relays: invite.relays }
     for (const register of rosterRegisters(host, forger.group, { ...place, key })) {
       const { names } = await world.settled(register.read([]))
@@ -198,9 +199,9 @@ test('a forged card takes no role that the first call gives to somebody else', a
   }
   await world.settled(writeCard(await world.arrive(forger), card))
   await world.visit(forger)
-  await expect(
-    world.settled(ada.person.setRole(ada.group.id, idOf(victim), 'owner'))
-  ).rejects.toMatchObject({ code: 'ERR_NOT_FOUND' })
+  await world.settled(ada.person.setRole(ada.group.id, idOf(victim), 'owner'))
+  for (const device of [victim, forger]) await world.visit(device)
+  expect([victim, forger].map(({ group }) => isOwner(group))).toEqual([true, false])
 })
 
 test('two keys of one person are one member, and both lose the right to write', async () => {

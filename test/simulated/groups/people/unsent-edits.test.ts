@@ -141,10 +141,9 @@ test('a forced removal gives up older edits untold, and a new invitation lists t
   const { secret, cluster } = cy.group.invite
   const keys = mailboxKeys(secret, cluster)
   const { host } = cy.app
-  const isAnything = (value: unknown): value is unknown => value !== undefined
   const port = host.mailbox(relayUrl, keys.id)
   const names = await world.settled(listingAt(port))
-  await world.settled(new Register(port, keys, isAnything).write(names, 'junk', host.environment))
+  await world.settled(new Register(port, keys, text => text).write(names, 'junk', host.environment))
   await expect(remove(cy)).rejects.toMatchObject({ details: { needsForce: true } })
   await remove(cy, ada, true)
   expect(await world.visit(ada)).toEqual([])

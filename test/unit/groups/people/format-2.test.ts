@@ -26,14 +26,14 @@ import {
   inviteIn,
   listedIn,
   ownersKeyIn,
-  type RosterTwo
+  type Roster
 } from '../../../../src/groups/people/formats/roster.ts'
 import { sameAsSignatures, signedClaims } from '../../../../src/groups/people/keys/same-person.ts'
 import * as node from './by-node-crypto.ts'
 import vectors from './format-2.json' with { type: 'json' }
 
 const { keys, invitation, rosterSegments, sameAs } = vectors
-const [roster, amendment] = [vectors.roster as RosterTwo, vectors.amendment as RosterTwo]
+const [roster, amendment] = [vectors.roster as Roster, vectors.amendment as Roster]
 const [first, next] = [readInvite(vectors.link) as Invite, vectors.next as Invite]
 const relay = 'https://relay.example'
 const states = [invitation.offer, invitation.claim, invitation.ending]

@@ -7,7 +7,7 @@ import { inviteLink, readInvite } from '../../../../src/store/engine/invite/invi
 import { hpkeOpen, hpkeSeal } from '../../../../src/groups/people/keys/hpke.ts'
 import { keyPairOf, unseal } from '../../../../src/groups/people/keys/person-key.ts'
 import { checkRoster } from '../../../../src/groups/people/rosters/roster-sync.ts'
-import { isRoster } from '../../../../src/groups/people/formats/roster.ts'
+import { parsedRoster } from '../../../../src/groups/people/formats/stored-roster.ts'
 import { utf8 } from '../../../../src/store/support/text.ts'
 import vectors from './format-1.json' with { type: 'json' }
 
@@ -57,9 +57,10 @@ test("a device link, a keyring and a roster of format 1 lead to the group's next
 })
 
 test('a roster may have further fields, but no later format', () => {
-  expect(isRoster({ ...vectors.roster, later: true })).toBe(true)
-  expect(isRoster({ ...vectors.roster, format: 2 })).toBe(false)
-  expect(isRoster({ ...vectors.roster, format: 3 })).toBe(false)
+  const read = (fields: object) => parsedRoster(JSON.stringify({ ...vectors.roster, ...fields }))
+  expect(read({ later: true })).toMatchObject(vectors.roster)
+  expect(read({ format: 2 })).toBeUndefined()
+  expect(read({ format: 3 })).toBeUndefined()
 })
 
 test("a link has its roster under a checksum, beside an app's own field of that name", () => {
