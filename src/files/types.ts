@@ -148,8 +148,8 @@ export interface Files {
    *
    * When you move an entry to another team, copy its photo, and put the new reference into the
    * entry with the move's option `change`. Do not delete the old photo then, because a concurrent
-   * edit can keep the entry in its old list. Leave that to a job that deletes the files to which no
-   * entry refers.
+   * edit can keep the entry in its old list. Under `startServer` with a `model`, the server deletes
+   * it once no entry refers to it.
    *
    * @example const moved = await files.copy(photo, 'board:43')
    */
@@ -162,6 +162,9 @@ export interface Files {
    * space is free at once, but it can still be read. After 30 days it is deleted, unless an entry or
    * a conflict of its team or user refers to it then. Encrypted entries do not count. Any other
    * delete is final at once, as is that of a file in `publicGroups`, and `mesh.files.delete`.
+   *
+   * With a model you seldom need this call, because a file goes into the trash by itself when its
+   * entry is deleted or gets another file.
    *
    * Other devices drop their copies when they next read a deleted file online, so do not take files
    * out of the server's folder by hand. The user's role and the option `mayDelete` decide which

@@ -1,42 +1,40 @@
 /**
- * The *trash*, which delays a page's delete of a file. Ben deletes a task and its photo while Ada
- * ticks that task offline. Her edit brings the task back, so the photo must still be there. The
- * same holds if the server refuses Ben's delete of the task.
+ * The *trash*, which delays the end of a file. Ben deletes a task with a photo while Ada ticks that
+ * task offline. Her edit brings the task back, so the photo must still be there. The same holds if
+ * his page deletes the photo itself, and the server refuses his delete of the task.
  *
- * So a page's delete only stores a *mark*. A sweep deletes the file 30 days later, unless an entry
- * or a conflict refers to it then. A file without a mark is never deleted here.
+ * So a page's delete of a file only stores a *mark*, as does a write that drops the file from its
+ * entry (`file-marks.ts`). A sweep deletes the file 30 days after its last mark, unless an entry or a
+ * conflict refers to it then. A file without a mark is never deleted here.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
-import { groupOf, userOf } from '../../files/reference.ts'
 import type { Context, KeyPart } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { RangeResult } from '../../store/api/requests.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { pause } from '../../store/support/pause.ts'
-import { utf8 } from '../../store/support/text.ts'
+import { textOf, utf8 } from '../../store/support/text.ts'
 import type { FilesHandler } from '../files/server/handler.ts'
+import type { FilesHandlerOptions } from '../files/server/options.ts'
 import type { Trash } from '../files/server/usage.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
-import { ownerOfFile, type Owner } from '../model/file-owners.ts'
+import { ownerOfFile, ownerOfList, type Owner } from '../model/file-owners.ts'
 import { hashOf } from '../model/ids.ts'
 import { abortOnStop } from '../runtime/stopping.ts'
+import { markIdOf, type Mark } from './file-marks.ts'
 import { forEachIn } from './list-items.ts'
 
-interface Mark {
-  readonly path: string
-  readonly deletedAt: number
-}
-
-/** A mark as it was read. Its context spares a later mark of the same file. */
-type ListedMark = Mark & { readonly context: Context }
+/** A mark as it was read. Its context spares a later mark under the same id. */
+type ListedMark = Mark & { readonly item: Uint8Array; readonly context: Context }
 
 interface FileTrashDependencies {
   readonly peer: Peer
   readonly namesUnder: NamesUnder
   readonly collections: CheckedModel['collections']
   readonly files: Pick<FilesHandler, 'delete'>
+  readonly mayDelete?: FilesHandlerOptions['mayDelete']
 }
 
 const marksList = reservedKeys.fileTrash
@@ -46,9 +44,29 @@ const firstSweepMs = 300_000
 const sweepEveryMs = 6 * 3_600_000
 /** No more marks of one user are read for her quota. Her further files count as if undeleted. */
 const marksOfUserMax = 65_536
+/**
+ * The search for dropped files reads all lists. So their marks fall due together, at the end of a
+ * week, and one search serves up to this many.
+ */
+const weekMs = 7 * 86_400_000
+const marksOfSearchMax = 65_536
 
-/** A path can be longer than a key, so an id has its hash. One user's marks sort together. */
-const idOf = (path: string): string => `${hashOf(userOf(path))}-${hashOf(path)}`
+function isDue({ deletedAt, droppedBy }: Mark, nowMs: number): boolean {
+  const endMs = deletedAt + graceMs
+  return (droppedBy === undefined ? endMs : Math.ceil(endMs / weekMs) * weekMs) <= nowMs
+}
+
+const keyOf = (owner: Owner | undefined): string => JSON.stringify([owner?.audience, owner?.scope])
+
+function grouped<Item>(items: Iterable<Item>, nameOf: (item: Item) => string): Map<string, Item[]> {
+  const groups = new Map<string, Item[]>()
+  for (const item of items) {
+    const group = groups.get(nameOf(item)) ?? []
+    groups.set(nameOf(item), group)
+    group.push(item)
+  }
+  return groups
+}
 
 export class FileTrash implements Trash {
   readonly #dependencies: FileTrashDependencies
@@ -66,20 +84,22 @@ export class FileTrash implements Trash {
 
   async add(path: string): Promise<void> {
     const mark: Mark = { path, deletedAt: Math.ceil(realEnvironment.wallMs()) }
-    await this.#dependencies.peer.update([marksList, idOf(path)], () => JSON.stringify(mark))
+    await this.#dependencies.peer.update([marksList, markIdOf(path)], () => JSON.stringify(mark))
   }
 
   async pathsOf(user: string): Promise<readonly string[]> {
     const paths: string[] = []
-    for await (const marks of this.#pages(user)) {
-      paths.push(...marks.map(({ path }) => path))
+    const keepsDropped = this.#dependencies.mayDelete === 'nobody'
+    for await (const marks of this.#pages(hashOf(user))) {
+      for (const { path, droppedBy } of marks)
+        if (droppedBy === undefined || (droppedBy === 'edit' && !keepsDropped)) paths.push(path)
       if (paths.length >= marksOfUserMax) break
     }
     return paths
   }
 
-  async empty(user: string): Promise<void> {
-    for await (const marks of this.#pages(user)) await this.#settle(marks)
+  empty(user: string): Promise<void> {
+    return this.#settleAll(hashOf(user), () => true, realEnvironment.wallMs())
   }
 
   /** Sweeps from time to time, until `stop`. It never rejects if `onError` does not throw. */
@@ -99,58 +119,110 @@ export class FileTrash implements Trash {
   }
 
   /** Settles the marks that are due. It rejects if a list cannot be read, and its files stay. */
-  async sweep(nowMs: number): Promise<void> {
-    for await (const marks of this.#pages())
-      await this.#settle(marks.filter(({ deletedAt }) => deletedAt + graceMs <= nowMs))
+  sweep(nowMs: number): Promise<void> {
+    return this.#settleAll(undefined, mark => isDue(mark, nowMs), nowMs - graceMs)
   }
 
-  /** The marks of one user's files, or all marks. */
-  async *#pages(user?: string): AsyncGenerator<readonly ListedMark[]> {
-    // `.` is the character after `-`.
-    const to = user && `${hashOf(user)}.`
-    let from: KeyPart | undefined = user && `${hashOf(user)}-`
+  /** The marks whose ids begin with `prefix`, which stands for a user or a file, or all marks. */
+  async *#pages(prefix?: string): AsyncGenerator<readonly ListedMark[]> {
+    // An id goes on with `-`, and `.` is the character after that.
+    const to = prefix && `${prefix}.`
+    let from: KeyPart | undefined = prefix
     do {
-      const page: RangeResult = await this.#dependencies.peer.range(marksList, { from, to })
-      yield page.entries.flatMap(({ texts, context }) => {
+      const { peer } = this.#dependencies
+      const page: RangeResult = await peer.range(marksList, { from, to })
+      yield page.entries.flatMap(({ texts, item, context }) => {
         // Two servers may have marked one file at the same time. The later delete counts.
         const marks = texts.flatMap(text => (text === undefined ? [] : [JSON.parse(text) as Mark]))
         const latest = marks.toSorted((a, b) => a.deletedAt - b.deletedAt).at(-1)
-        return latest === undefined ? [] : [{ ...latest, context }]
+        return latest === undefined ? [] : [{ ...latest, item, context }]
       })
       from = page.next
     } while (from !== undefined)
   }
 
-  /** Deletes the marked files that are unused, and then all the marks. */
-  async #settle(marks: readonly ListedMark[]): Promise<void> {
-    const { peer, collections, files } = this.#dependencies
-    for (const group of new Set(marks.map(({ path }) => groupOf(path)))) {
-      const ofGroup = marks.filter(({ path }) => groupOf(path) === group)
-      const paths = ofGroup.map(({ path }) => path)
-      const owner = ownerOfFile(collections, paths[0] ?? '')
-      // This model lacks the collection, so the marks wait for a server whose model has it.
-      if (owner === undefined) continue
-      for (const path of await this.#unusedAmong(paths, owner)) await files.delete({ path })
-      for (const { path, context } of ofGroup) await peer.delete([marksList, idOf(path)], context)
+  async #settleAll(
+    prefix: string | undefined,
+    isWanted: (mark: Mark) => boolean,
+    cutoffMs: number
+  ): Promise<void> {
+    const { collections } = this.#dependencies
+    const wanted: ListedMark[] = []
+    for await (const marks of this.#pages(prefix)) {
+      // If this model lacks a file's collection, its marks wait for a server whose model has it.
+      wanted.push(...marks.filter(mark => isWanted(mark) && ownerOfFile(collections, mark.path)))
+      if (wanted.length >= marksOfSearchMax) await this.#settle(wanted.splice(0), cutoffMs)
     }
+    await this.#settle(wanted, cutoffMs)
+  }
+
+  /** Deletes the marked files that are unused, and forgets the marks of the others. */
+  async #settle(marks: readonly ListedMark[], cutoffMs: number): Promise<void> {
+    const { collections, mayDelete } = this.#dependencies
+    const ofFiles = grouped(marks, ({ path }) => path)
+    const deleted = new Set(marks.flatMap(({ path, droppedBy }) => (droppedBy ? [] : [path])))
+    const dropped = [...ofFiles.keys()].filter(path => !deleted.has(path))
+    const conclude = async (paths: readonly string[], unused: ReadonlySet<string>) => {
+      for (const path of paths) {
+        const settled = ofFiles.get(path) ?? []
+        await (unused.has(path) ? this.#delete(path, settled, cutoffMs) : this.#forget(settled))
+      }
+    }
+    const ownerOf = (path: string) => ownerOfFile(collections, path)
+    for (const paths of grouped(deleted, path => keyOf(ownerOf(path))).values())
+      await conclude(paths, await this.#unusedAmong(paths, ownerOf(paths[0] ?? '')))
+    await conclude(dropped, await this.#unusedAmong(mayDelete === 'nobody' ? [] : dropped))
   }
 
   /**
-   * The paths that no entry of `owner` has. The search is in the stored bytes, which have the
-   * conflicts too, and the fields that this model does not know.
+   * Deletes an unused file, unless it has got a further mark after `cutoffMs`. The marks are read
+   * after the search, which misses an entry that has meanwhile moved to a list that it had passed.
    */
-  async #unusedAmong(paths: readonly string[], owner: Owner): Promise<ReadonlySet<string>> {
+  async #delete(path: string, settled: readonly ListedMark[], cutoffMs: number): Promise<void> {
+    const marks: ListedMark[] = []
+    for await (const page of this.#pages(markIdOf(path))) marks.push(...page)
+    const lastMs = settled.reduce((last, { deletedAt }) => Math.max(last, deletedAt), cutoffMs)
+    // The later mark stands for the earlier drops, which would otherwise start a search in each sweep.
+    if (marks.some(({ deletedAt }) => deletedAt > lastMs))
+      return this.#forget(settled.filter(({ droppedBy }) => droppedBy !== undefined))
+    await this.#dependencies.files.delete({ path })
+    await this.#forget(marks)
+  }
+
+  async #forget(marks: readonly ListedMark[]): Promise<void> {
+    const { peer } = this.#dependencies
+    for (const { item, context } of marks) await peer.delete([marksList, item], context)
+  }
+
+  /**
+   * The paths that no entry has. The search is in the stored bytes, which have the conflicts too,
+   * and the fields that this model does not know.
+   *
+   * For files that a page has deleted, only the lists of their `owner` count. Nobody has asked for
+   * the delete of a dropped file, so all lists count then. Such a file also stays if an encrypted
+   * entry could refer to it: one of its owner, or any for a public file.
+   */
+  async #unusedAmong(paths: readonly string[], owner?: Owner): Promise<ReadonlySet<string>> {
     const { peer, namesUnder, collections } = this.#dependencies
     const unused = new Set(paths)
-    for (const { name, audience } of collections.values()) {
-      if (audience !== owner.audience) continue
-      const prefix = utf8(owner.scope === '' ? name : `${name}:${owner.scope}`)
+    const byId = grouped(paths, path => path.slice(path.lastIndexOf('/')))
+    const unreadable = new Set<string>()
+    for (const { name, audience, encrypted } of collections.values()) {
+      if (unused.size === 0 || (owner !== undefined && audience !== owner.audience)) continue
+      const prefix = utf8(owner?.scope ? `${name}:${owner.scope}` : name)
       for await (const list of namesUnder(peer, 'lists', prefix, this.#lifetime.signal))
         await forEachIn(peer, list, {}, async ({ values }) => {
+          if (encrypted && owner === undefined)
+            unreadable.add(keyOf(ownerOfList(collections, textOf(list) ?? name)))
           for (const stored of values.map(each => toMapKey(each)))
-            for (const path of unused) if (stored.includes(path)) unused.delete(path)
+            for (const [id] of stored.matchAll(/\/[\da-f]{32}/g))
+              for (const path of byId.get(id) ?? []) if (stored.includes(path)) unused.delete(path)
         })
     }
-    return unused
+    const mayBeHidden = (path: string): boolean => {
+      const ofFile = ownerOfFile(collections, path)
+      return ofFile?.audience === 'public' ? unreadable.size > 0 : unreadable.has(keyOf(ofFile))
+    }
+    return new Set([...unused].filter(path => !mayBeHidden(path)))
   }
 }

@@ -306,7 +306,7 @@ export class ChangeCapture implements WriteCapture {
  * - The store itself deletes a value that has expired. That delete has no `author`, and is
  *   recognised by the time of expiry that it carries.
  */
-function authorOf({ grants, author, written }: AcceptedWrite): Author {
+export function authorOf({ grants, author, written }: AcceptedWrite): Author {
   if (grants !== undefined) return { via: 'page', user: holderOf(grants).user }
   const isExpiry =
     written.value === undefined && Boolean(written.expiresAtMs) && !isMoveTombstone(written)

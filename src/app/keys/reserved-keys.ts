@@ -29,7 +29,7 @@ export const reservedKeys = {
   devices: '@devices:',
   /** The locks of erased entries (`app/erasure/entry-locks.ts`). */
   erasedEntries: '@erased-entries.1',
-  /** The files that pages have deleted, and that are still kept (`app/erasure/file-trash.ts`). */
+  /** The deleted and the dropped files that are still kept (`app/erasure/file-trash.ts`). */
   fileTrash: '@file-trash.1',
   /** The history of each collection (`history-names.ts`). */
   history: '@history.1.',

@@ -14,7 +14,7 @@ export interface Owner {
   readonly scope: string
 }
 
-function ownerOfList(collections: Collections, list: string): Owner | undefined {
+export function ownerOfList(collections: Collections, list: string): Owner | undefined {
   // The name is `COLLECTION:SCOPE`, and may go on after a `:` or a `/` that is not escaped.
   const [, name = '', scope = ''] = /^([^:/]*)(?::((?:\\.|[^:/])*))?/s.exec(list) ?? []
   const audience = collections.get(name)?.audience

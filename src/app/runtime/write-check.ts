@@ -5,7 +5,7 @@
  * or an event for a hook.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import { hooksOf, type EngineView } from '../../store/extension/hooks.ts'
+import { hooksOf, type EngineView, type PeerHooks } from '../../store/extension/hooks.ts'
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
 import type { Grant } from '../../dynamo/core/members/grants.ts'
 import { unknownDot } from '../../dynamo/core/versions/dot.ts'
@@ -21,14 +21,35 @@ export function checkWrites(peer: Peer, validator: Validator | undefined): void 
   hooksOf(peer).validator = validator
 }
 
+interface CaptureHooks extends PeerHooks {
+  captures?: Partial<Record<CaptureKind, WriteCapture | undefined>>
+}
+
+/** A peer has one capture for histories and hooks, and one for the files that entries drop. */
+type CaptureKind = 'changes' | 'files'
+
 /**
  * From now on, the peer adds the rows that `capture` makes to the commit of each write that it
- * coordinates.
+ * coordinates. This replaces its earlier capture of that kind.
  */
-export function captureWrites(peer: Peer, capture: WriteCapture | undefined): void {
+export function captureWrites(
+  peer: Peer,
+  capture: WriteCapture | undefined,
+  kind: CaptureKind = 'changes'
+): void {
   requireEngine(peer)
-  hooksOf(peer).capture = capture
+  const hooks: CaptureHooks = hooksOf(peer)
+  hooks.captures = { ...hooks.captures, [kind]: capture }
+  const all = Object.values(hooks.captures).filter(each => each !== undefined)
+  hooks.capture = all.length > 1 ? combined(all) : all[0]
 }
+
+const combined = (all: readonly WriteCapture[]): WriteCapture => ({
+  covers: key => all.some(each => each.covers(key)),
+  companionsOf: write =>
+    all.flatMap(each => (each.covers(write.key) ? each.companionsOf(write) : [])),
+  saw: (key, record) => all.forEach(each => each.saw(key, record))
+})
 
 /** True if this server has ever been restored from a backup. */
 export function wasRestored(peer: Peer): boolean {

@@ -18,8 +18,10 @@ import { filesPath, sessionPath } from '../session/mesh-paths.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import { listOf } from '../model/ids.ts'
 import { checkedRules, type AppRules } from '../model/rules.ts'
+import { captureWrites } from '../runtime/write-check.ts'
 import { serveTeamsOn, type InnerTeamServer } from '../teams/team-server.ts'
 import type { UserServer } from '../members/erasure-types.ts'
+import { DroppedFiles } from '../erasure/file-marks.ts'
 import { FileTrash } from '../erasure/file-trash.ts'
 import { serveUsersOn } from '../erasure/user-server.ts'
 import { sparedInRehearsal } from './rehearsal.ts'
@@ -150,11 +152,13 @@ function startTrash(
   { namesUnder }: ServicesHost,
   peer: Peer,
   files: InnerFilesHandler,
-  { model, onError = printFailedSweep }: AnyServerOptions
+  { model, files: { mayDelete } = {}, onError = printFailedSweep }: AnyServerOptions
 ): FileTrash | undefined {
   const collections = model && checkedRules(model).model?.collections
+  const onDropped = mayDelete === 'nobody' ? undefined : files.noteTrashed
+  captureWrites(peer, collections && new DroppedFiles(collections, onDropped), 'files')
   if (collections === undefined) return undefined
-  const trash = new FileTrash({ peer, namesUnder, collections, files })
+  const trash = new FileTrash({ peer, namesUnder, collections, files, mayDelete })
   files.useTrash(trash)
   const report = (failure: unknown): void =>
     void (async () => onError(failure))().catch(printFailedSweep)

@@ -137,7 +137,7 @@ test('a user removes the photo of another, and the server keeps it in its trash'
   await ada.sees('on the server')
 })
 
-test('the page deletes a photo that is replaced, and that of a deleted task', async () => {
+test('the trash gets a photo that is replaced, and that of a deleted task', async () => {
   await ada.add('Paint')
   await ben.attachPhoto('Paint')
   await ada.seesPhoto()

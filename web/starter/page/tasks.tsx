@@ -55,22 +55,16 @@ function Row({ id, task, taker, children }: RowProps) {
 
   const edit = (fields: Partial<Task>) => tasks.update(id, old => old && { ...old, ...fields })
   const take = () => session?.actions.send('take', { team: team.id, id })
-  const remove = () => freePhotoAfter(tasks.delete(id))
-  const removePhoto = () => freePhotoAfter(edit({ photo: null }))
+  const remove = () => tasks.delete(id)
+  const removePhoto = () => edit({ photo: null })
 
   async function attach({ target }: { target: HTMLInputElement }) {
     const file = target.files?.[0]
     target.value = '' // or the same file could not be chosen again
     if (!file || !session || !team.tasks) return
     // Under the name of the list, a photo is open to the same users as its task.
-    await freePhotoAfter(edit({ photo: await session.files.add(team.tasks.list, file) }))
-  }
-
-  /** A photo counts for the team's quota until its file is deleted, also if no task shows it. */
-  async function freePhotoAfter(change: Promise<unknown>) {
-    // The server keeps the file for 30 days, and for good if a task has it again by then.
-    await change
-    if (task.photo) await session?.files.delete(task.photo)
+    // The server deletes the old photo once no task has had it for 30 days.
+    await edit({ photo: await session.files.add(team.tasks.list, file) })
   }
 
   return (
@@ -95,7 +89,7 @@ function Row({ id, task, taker, children }: RowProps) {
       {task.photo && (
         <figure>
           {url ? <img src={url} alt={task.title} /> : <small>Photo: {state}</small>}
-          {mayEdit('photo') && session && <button onClick={removePhoto}>Remove photo</button>}
+          {mayEdit('photo') && <button onClick={removePhoto}>Remove photo</button>}
         </figure>
       )}
       {taker && <span>taken by {nameOf(taker)}</span>}
@@ -110,11 +104,7 @@ function Row({ id, task, taker, children }: RowProps) {
           <input type='file' accept='image/*' disabled={!session} onChange={attach} />
         </label>
       )}
-      {tasks.can('delete', entry) && (
-        <button disabled={!session && task.photo !== null} onClick={remove}>
-          Delete
-        </button>
-      )}
+      {tasks.can('delete', entry) && <button onClick={remove}>Delete</button>}
       {children}
     </li>
   )

@@ -99,6 +99,8 @@ export interface InnerFilesHandler extends FilesHandler {
   eraseDeleted(user: string): Promise<void>
   /** From now on, a device's delete only puts the file into `trash`, if that takes it. */
   useTrash(trash: Trash): void
+  /** Stops counting a file that has got into the trash without a request to this handler. */
+  noteTrashed(this: void, path: string): void
   /**
    * From now on, uploads are also checked against `teamQuotas`. Returns a function that lists the
    * bytes of a user's files by group, by which those quotas are recounted.
@@ -333,6 +335,7 @@ export function filesHandler<Extra = void>(
     filesOf: (user: string) => files.pathsOf(user),
     eraseDeleted: (user: string) => files.eraseDeleted(user),
     useTrash: (trash: Trash) => void (files.usage.trash = trash),
+    noteTrashed: (path: string) => queueMicrotask(() => files.usage.trashed(path)),
     shareWith: (teamQuotas: TeamQuotas) => {
       files.usage.teamQuotas = teamQuotas
       return (user: string) => files.usage.groupsOf(user)

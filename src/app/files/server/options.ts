@@ -35,7 +35,7 @@ export interface FilesHandlerOptions<Extra = void> extends Pick<
   readonly userBytesMax?: number | undefined
   /**
    * Who among the users with a grant to write a group may delete a file there: the user who added
-   * it, all of them, or nobody.
+   * it, all of them, or nobody. With `'nobody'`, `startServer` also keeps the files of deleted entries.
    * @default 'owner'
    */
   readonly mayDelete?: 'owner' | 'writers' | 'nobody' | undefined

@@ -54,7 +54,7 @@ export interface TeamQuotas {
   inaccessibleBytes(user: string, groups: Groups): Promise<number>
 }
 
-/** Keeps the files that devices delete for a while (`../../erasure/file-trash.ts`). */
+/** Keeps deleted and dropped files for a while (`../../erasure/file-trash.ts`). */
 export interface Trash {
   takes(path: string): boolean
   add(path: string): Promise<void>
