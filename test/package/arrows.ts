@@ -307,7 +307,8 @@ const exceptions: readonly Exception[] = [
       'app/policy/replica-policy.ts',
       'app/validation/enforce.ts',
       'app/jobs/hooked.ts',
-      'app/erasure/entry-locks.ts'
+      'app/erasure/entry-locks.ts',
+      'app/erasure/file-marks.ts'
     ]
   },
   {

@@ -12,6 +12,7 @@ import { isAtHand } from '../../dynamo/core/versions/record-values.ts'
 import { maximalSiblings, type StoredRecord } from '../../dynamo/core/versions/record.ts'
 import type { AcceptedWrite, CompanionWrite, WriteCapture } from '../../dynamo/core/write-check.ts'
 import { groupOf, isPath, nameOf, userOf } from '../../files/reference.ts'
+import type { Peer } from '../../store/api/peer.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { isSameData } from '../../store/support/same-data.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
@@ -21,6 +22,7 @@ import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
 import { ownerOfFile, ownerOfList } from '../model/file-owners.ts'
 import { hashOf } from '../model/ids.ts'
+import { captureWrites } from '../runtime/write-check.ts'
 
 export interface Mark {
   readonly path: string
@@ -62,12 +64,23 @@ const pathsIn = (record: StoredRecord): ReadonlySet<string> =>
 
 const listOf = (key: Uint8Array): string => textOf(partsOf(key)?.[0] ?? new Uint8Array()) ?? ''
 
-export class DroppedFiles implements WriteCapture {
+/**
+ * From now on, the peer marks the files that the writes of these collections drop. `onDropped` hears
+ * of each stored mark, except for those of moves. It must not throw.
+ */
+export function markDroppedFiles(
+  peer: Peer,
+  collections: CheckedModel['collections'] | undefined,
+  onDropped?: (path: string) => void
+): void {
+  captureWrites(peer, collections && new DroppedFiles(collections, onDropped), 'files')
+}
+
+class DroppedFiles implements WriteCapture {
   readonly #collections: CheckedModel['collections']
   readonly #onDropped: ((path: string) => void) | undefined
   readonly #periods = new RecentMap<string, { count: number; sinceMs: number }>(marksMax.users)
 
-  /** `onDropped` hears of each stored mark, except for those of moves. It must not throw. */
   constructor(collections: CheckedModel['collections'], onDropped?: (path: string) => void) {
     this.#collections = collections
     this.#onDropped = onDropped

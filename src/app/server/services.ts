@@ -18,10 +18,9 @@ import { filesPath, sessionPath } from '../session/mesh-paths.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import { listOf } from '../model/ids.ts'
 import { checkedRules, type AppRules } from '../model/rules.ts'
-import { captureWrites } from '../runtime/write-check.ts'
 import { serveTeamsOn, type InnerTeamServer } from '../teams/team-server.ts'
 import type { UserServer } from '../members/erasure-types.ts'
-import { DroppedFiles } from '../erasure/file-marks.ts'
+import { markDroppedFiles } from '../erasure/file-marks.ts'
 import { FileTrash } from '../erasure/file-trash.ts'
 import { serveUsersOn } from '../erasure/user-server.ts'
 import { sparedInRehearsal } from './rehearsal.ts'
@@ -155,8 +154,7 @@ function startTrash(
   { model, files: { mayDelete } = {}, onError = printFailedSweep }: AnyServerOptions
 ): FileTrash | undefined {
   const collections = model && checkedRules(model).model?.collections
-  const onDropped = mayDelete === 'nobody' ? undefined : files.noteTrashed
-  captureWrites(peer, collections && new DroppedFiles(collections, onDropped), 'files')
+  markDroppedFiles(peer, collections, mayDelete === 'nobody' ? undefined : files.noteTrashed)
   if (collections === undefined) return undefined
   const trash = new FileTrash({ peer, namesUnder, collections, files, mayDelete })
   files.useTrash(trash)

@@ -1,8 +1,7 @@
 /** `dynamesh start --model`: the server checks each write of a client by the app's model. */
 import { EntryLocks } from '../../app/erasure/entry-locks.ts'
-import { DroppedFiles } from '../../app/erasure/file-marks.ts'
+import { markDroppedFiles } from '../../app/erasure/file-marks.ts'
 import { captureForBackEnds } from '../../app/jobs/hooked.ts'
-import { captureWrites } from '../../app/runtime/write-check.ts'
 import { enforceRules } from '../../app/validation/enforce.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { namesUnder } from '../../store/peer/operations/stored-names.ts'
@@ -27,8 +26,7 @@ export async function enforcing(terminal: Terminal, file: string): Promise<(peer
     // The app's hooks run in its back ends. This server only records the changes of the collections
     // that have a hook, for the back ends to process. It records the entries' history too, whose
     // size is added to `counts`, the byte counters of the quotas.
-    if (rules.model === undefined) return
-    captureForBackEnds(peer, rules.model, counts)
-    captureWrites(peer, new DroppedFiles(rules.model.collections), 'files')
+    if (rules.model !== undefined) captureForBackEnds(peer, rules.model, counts)
+    markDroppedFiles(peer, rules.model?.collections)
   }
 }
