@@ -14,6 +14,7 @@
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { hmacSha256 } from '../../../dynamo/core/bytes/hmac.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { inviteClusterOf } from '../../../dynamo/core/members/invite-cluster.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Role } from '../../api/people.ts'
@@ -259,11 +260,21 @@ export function sealOwnersKey(
   return sealFor(id, seed, `owners ${link}`, random)
 }
 
+/** Each check of a roster needs the owners' key, and unsealing takes milliseconds. */
+const ownersSeeds = new RecentMap<string, string>(256)
+
+function ownersSeedIn(sealed: string, key: KeyPair, link: string): string | undefined {
+  const name = `${key.seed} ${link} ${sealed}`
+  const seed = ownersSeeds.get(name) ?? unseal(key, sealed, `owners ${link}`)
+  if (seed !== undefined) ownersSeeds.set(name, seed)
+  return seed
+}
+
 /** Unseals the owners' key. Returns `undefined` if it is sealed for none of `keys`. */
 export function ownersKeyIn(roster: Roster, keys: readonly KeyPair[]): KeyPair | undefined {
   const [seed] = keys.flatMap(key => {
     const sealed = roster.people.find(({ id }) => id === key.id)?.sealedKey
-    return sealed === undefined ? [] : (unseal(key, sealed, `owners ${roster.link}`) ?? [])
+    return sealed === undefined ? [] : (ownersSeedIn(sealed, key, roster.link) ?? [])
   })
   return isKey(seed) ? { id: roster.owner, seed } : undefined
 }

@@ -8,7 +8,7 @@ import { ownersKeyOf, membershipOf } from '../../../../src/groups/people/records
 import { newKeyPair } from '../../../../src/groups/people/keys/person-key.ts'
 import { listingAt, Register } from '../../../../src/groups/people/formats/register.ts'
 import { gateMs } from '../../../../src/groups/people/rosters/roster-gate.ts'
-import { isRoster, linkIdOf, rosterKeys } from '../../../../src/groups/people/formats/roster.ts'
+import { linkIdOf, rosterKeys } from '../../../../src/groups/people/formats/roster.ts'
 import { long } from '../../../setup/sample.ts'
 import { dayMs } from '../../../setup/groups/visiting-group.ts'
 import { rosterOfFormatOne } from '../../../stories/people/earlier-groups.ts'
