@@ -5,18 +5,20 @@
  *
  * So a page's delete of a file only stores a *mark*, as does a write that drops the file from its
  * entry (`file-marks.ts`). A sweep deletes the file 30 days after its last mark, unless an entry or a
- * conflict refers to it then. A file without a mark is never deleted here.
+ * conflict refers to it then. A dropped file also stays while a history shows it. A file without a mark is never deleted here.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import type { Context, KeyPart } from '../../store/api/keys.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { RangeResult } from '../../store/api/requests.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
+import { groupedBy } from '../../store/support/grouped-by.ts'
 import { pause } from '../../store/support/pause.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import type { FilesHandler } from '../files/server/handler.ts'
 import type { FilesHandlerOptions } from '../files/server/options.ts'
 import type { Trash } from '../files/server/usage.ts'
+import { historyOfName } from '../keys/history-names.ts'
 import { reservedKeys } from '../keys/reserved-keys.ts'
 import type { NamesUnder } from '../members/erasing.ts'
 import type { CheckedModel } from '../model/checked-model.ts'
@@ -28,6 +30,13 @@ import { forEachIn } from './list-items.ts'
 
 /** A mark as it was read. Its context spares a later mark under the same id. */
 type ListedMark = Mark & { readonly item: Uint8Array; readonly context: Context }
+
+interface Terms {
+  /** A file with a later mark than this stays. */
+  readonly cutoffMs: number
+  /** It is false in a user's erasure, which takes her files whatever a history shows. */
+  readonly sparesHistories: boolean
+}
 
 interface FileTrashDependencies {
   readonly peer: Peer
@@ -57,16 +66,6 @@ function isDue({ deletedAt, droppedBy }: Mark, nowMs: number): boolean {
 }
 
 const keyOf = (owner: Owner | undefined): string => JSON.stringify([owner?.audience, owner?.scope])
-
-function grouped<Item>(items: Iterable<Item>, nameOf: (item: Item) => string): Map<string, Item[]> {
-  const groups = new Map<string, Item[]>()
-  for (const item of items) {
-    const group = groups.get(nameOf(item)) ?? []
-    groups.set(nameOf(item), group)
-    group.push(item)
-  }
-  return groups
-}
 
 export class FileTrash implements Trash {
   readonly #dependencies: FileTrashDependencies
@@ -99,7 +98,10 @@ export class FileTrash implements Trash {
   }
 
   empty(user: string): Promise<void> {
-    return this.#settleAll(hashOf(user), () => true, realEnvironment.wallMs())
+    return this.#settleAll(hashOf(user), () => true, {
+      cutoffMs: realEnvironment.wallMs(),
+      sparesHistories: false
+    })
   }
 
   /** Sweeps from time to time, until `stop`. It never rejects if `onError` does not throw. */
@@ -120,7 +122,10 @@ export class FileTrash implements Trash {
 
   /** Settles the marks that are due. It rejects if a list cannot be read, and its files stay. */
   sweep(nowMs: number): Promise<void> {
-    return this.#settleAll(undefined, mark => isDue(mark, nowMs), nowMs - graceMs)
+    return this.#settleAll(undefined, mark => isDue(mark, nowMs), {
+      cutoffMs: nowMs - graceMs,
+      sparesHistories: true
+    })
   }
 
   /** The marks whose ids begin with `prefix`, which stands for a user or a file, or all marks. */
@@ -144,22 +149,22 @@ export class FileTrash implements Trash {
   async #settleAll(
     prefix: string | undefined,
     isWanted: (mark: Mark) => boolean,
-    cutoffMs: number
+    terms: Terms
   ): Promise<void> {
     const { collections } = this.#dependencies
     const wanted: ListedMark[] = []
     for await (const marks of this.#pages(prefix)) {
       // If this model lacks a file's collection, its marks wait for a server whose model has it.
       wanted.push(...marks.filter(mark => isWanted(mark) && ownerOfFile(collections, mark.path)))
-      if (wanted.length >= marksOfSearchMax) await this.#settle(wanted.splice(0), cutoffMs)
+      if (wanted.length >= marksOfSearchMax) await this.#settle(wanted.splice(0), terms)
     }
-    await this.#settle(wanted, cutoffMs)
+    await this.#settle(wanted, terms)
   }
 
   /** Deletes the marked files that are unused, and forgets the marks of the others. */
-  async #settle(marks: readonly ListedMark[], cutoffMs: number): Promise<void> {
+  async #settle(marks: readonly ListedMark[], { cutoffMs, sparesHistories }: Terms): Promise<void> {
     const { collections, mayDelete } = this.#dependencies
-    const ofFiles = grouped(marks, ({ path }) => path)
+    const ofFiles = groupedBy(marks, ({ path }) => path)
     const deleted = new Set(marks.flatMap(({ path, droppedBy }) => (droppedBy ? [] : [path])))
     const dropped = [...ofFiles.keys()].filter(path => !deleted.has(path))
     const conclude = async (paths: readonly string[], unused: ReadonlySet<string>) => {
@@ -169,9 +174,34 @@ export class FileTrash implements Trash {
       }
     }
     const ownerOf = (path: string) => ownerOfFile(collections, path)
-    for (const paths of grouped(deleted, path => keyOf(ownerOf(path))).values())
+    for (const paths of groupedBy(deleted, path => keyOf(ownerOf(path))).values())
       await conclude(paths, await this.#unusedAmong(paths, ownerOf(paths[0] ?? '')))
-    await conclude(dropped, await this.#unusedAmong(mayDelete === 'nobody' ? [] : dropped))
+    const unused = await this.#unusedAmong(mayDelete === 'nobody' ? [] : dropped)
+    const shown = await this.#shownInHistories(sparesHistories ? unused : new Set())
+    for (const path of shown) await this.#renew(ofFiles.get(path) ?? [])
+    await conclude(
+      dropped.filter(path => !shown.has(path)),
+      unused
+    )
+  }
+
+  /** The paths that a history record has. Its reader may open the file, or restore that version. */
+  async #shownInHistories(paths: ReadonlySet<string>): Promise<ReadonlySet<string>> {
+    const unseen = new Set(paths)
+    for (const { name } of this.#dependencies.collections.values())
+      await this.#strikeOut(unseen, historyOfName(name))
+    return new Set([...paths].filter(path => !unseen.has(path)))
+  }
+
+  /** Makes the marks fall due again after the period of grace. */
+  async #renew(marks: readonly ListedMark[]): Promise<void> {
+    const deletedAt = Math.ceil(realEnvironment.wallMs())
+    for (const { item, context, ...mark } of marks)
+      await this.#dependencies.peer.put(
+        [marksList, item],
+        context,
+        JSON.stringify({ ...mark, deletedAt })
+      )
   }
 
   /**
@@ -203,26 +233,37 @@ export class FileTrash implements Trash {
    * entry could refer to it: one of its owner, or any for a public file.
    */
   async #unusedAmong(paths: readonly string[], owner?: Owner): Promise<ReadonlySet<string>> {
-    const { peer, namesUnder, collections } = this.#dependencies
+    const { collections } = this.#dependencies
     const unused = new Set(paths)
-    const byId = grouped(paths, path => path.slice(path.lastIndexOf('/')))
     const unreadable = new Set<string>()
     for (const { name, audience, encrypted } of collections.values()) {
-      if (unused.size === 0 || (owner !== undefined && audience !== owner.audience)) continue
-      const prefix = utf8(owner?.scope ? `${name}:${owner.scope}` : name)
-      for await (const list of namesUnder(peer, 'lists', prefix, this.#lifetime.signal))
-        await forEachIn(peer, list, {}, async ({ values }) => {
-          if (encrypted && owner === undefined)
-            unreadable.add(keyOf(ownerOfList(collections, textOf(list) ?? name)))
-          for (const stored of values.map(each => toMapKey(each)))
-            for (const [id] of stored.matchAll(/\/[\da-f]{32}/g))
-              for (const path of byId.get(id) ?? []) if (stored.includes(path)) unused.delete(path)
-        })
+      if (owner !== undefined && audience !== owner.audience) continue
+      const filled = await this.#strikeOut(unused, owner?.scope ? `${name}:${owner.scope}` : name)
+      for (const list of encrypted && owner === undefined ? filled : [])
+        unreadable.add(keyOf(ownerOfList(collections, list)))
     }
     const mayBeHidden = (path: string): boolean => {
       const ofFile = ownerOfFile(collections, path)
       return ofFile?.audience === 'public' ? unreadable.size > 0 : unreadable.has(keyOf(ofFile))
     }
     return new Set([...unused].filter(path => !mayBeHidden(path)))
+  }
+
+  /**
+   * Removes from `paths` what the lists below `name` have. Resolves to those lists that have an entry.
+   */
+  async #strikeOut(paths: Set<string>, name: string): Promise<ReadonlySet<string>> {
+    const { peer, namesUnder } = this.#dependencies
+    const byId = groupedBy(paths, path => path.slice(path.lastIndexOf('/')))
+    const filled = new Set<string>()
+    if (paths.size === 0) return filled
+    for await (const list of namesUnder(peer, 'lists', utf8(name), this.#lifetime.signal))
+      await forEachIn(peer, list, {}, async ({ values }) => {
+        filled.add(textOf(list) ?? name)
+        for (const stored of values.map(each => toMapKey(each)))
+          for (const [id] of stored.matchAll(/\/[\da-f]{32}/g))
+            for (const path of byId.get(id) ?? []) if (stored.includes(path)) paths.delete(path)
+      })
+    return filled
   }
 }

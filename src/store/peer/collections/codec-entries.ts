@@ -10,6 +10,7 @@
  *
  * A union-find over those writes gives the entries. A *site* is a key that was read.
  */
+import { groupedBy } from '../../support/grouped-by.ts'
 import { codecMovesIn, type CodecMove } from '../../../dynamo/core/codec-moves.ts'
 import { writerOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
 import { latestWritesMin, supersededWritesMax } from '../../../dynamo/core/limits.ts'
@@ -225,14 +226,4 @@ function inOrderOfTimes(
     .filter(request => times.has(request))
     .toSorted((a, b) => (times.get(b) ?? 0) - (times.get(a) ?? 0))
   return requests.map(request => (times.has(request) ? (sorted.shift() ?? request) : request))
-}
-
-/** `Map.groupBy`, which the oldest supported browsers lack. */
-function groupedBy<Item>(
-  items: readonly Item[],
-  keyOf: (item: Item) => string
-): Map<string, Item[]> {
-  const groups = new Map<string, Item[]>()
-  for (const item of items) groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item])
-  return groups
 }

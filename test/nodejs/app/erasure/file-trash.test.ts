@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { FileTrash } from '../../../../src/app/erasure/file-trash.ts'
+import { historyOfName } from '../../../../src/app/keys/history-names.ts'
 import { reservedKeys } from '../../../../src/app/keys/reserved-keys.ts'
 import type { TeamServer } from '../../../../src/app/members/types.ts'
 import { hashOf } from '../../../../src/app/model/ids.ts'
@@ -19,7 +20,8 @@ import { backEnd, cluster, listening, smallRing } from '../server/app.ts'
 const task = record({ photo: register<FileReference | null>(null) })
 const model = defineModel({
   collections: {
-    tasks: { of: task, history: true },
+    tasks: { of: task },
+    logged: { of: task, history: true },
     archive: { of: task },
     albums: { of: map(register<FileReference | null>(null)) },
     secrets: { of: task, encrypted }
@@ -27,6 +29,7 @@ const model = defineModel({
   roles: {
     admin: {
       tasks: 'write',
+      logged: 'write',
       archive: 'write',
       albums: 'write',
       secrets: 'write',
@@ -45,7 +48,7 @@ async function app(mayDelete?: 'nobody') {
   const storage = await temporaryFolder()
   const files = await openFiles({ storage, url: `${url}/mesh/files`, user: 'ada' })
   onTestFinished(() => files.close())
-  const { tasks, archive, albums } = collectionsOf(mesh.peer, model).team('flat')
+  const { tasks, logged, archive, albums } = collectionsOf(mesh.peer, model).team('flat')
   const unsent = () => files.uploads().snapshot().unsent
   const settled = () => until(() => unsent().every(({ refusal }) => refusal))
   const add = async (content: string) => {
@@ -71,7 +74,7 @@ async function app(mayDelete?: 'nobody') {
       ticket: ({ peerId }) => issueTicket(key, { cluster, peerId, role: 'replica' })
     })
   const steps = { add, unsent, settled, stored, marks, sweepOnDay, addServer }
-  return { mesh, files, tasks, archive, albums, trash, ...steps }
+  return { mesh, files, tasks, logged, archive, albums, trash, ...steps }
 }
 
 const pathsOf = (...files: FileReference[]) => new Set(files.map(({ path }) => path))
@@ -145,6 +148,19 @@ test('a dropped file stays while any entry names it, and goes after the last', a
   await until(async () => (await marks()).length === 3)
   await sweepOnDay(38)
   expect(await stored()).toEqual(pathsOf(back, lent))
+})
+
+test('a replaced file stays while a history shows it, and goes after that', async () => {
+  const { mesh, logged, add, stored, sweepOnDay } = await app()
+  const [old, shown] = [await add('old'), await add('shown')]
+  for (const photo of [old, shown]) await logged.put('1', { photo })
+  await sweepOnDay(40)
+  expect(await stored()).toEqual(pathsOf(old, shown))
+  const history = historyOfName(logged.list)
+  for (const { item, context } of (await mesh.peer.range(history)).entries)
+    await mesh.peer.delete([history, item], context)
+  await sweepOnDay(80)
+  expect(await stored()).toEqual(pathsOf(shown))
 })
 
 test('the 30 days count from the last entry that has dropped a file', async () => {
