@@ -167,7 +167,11 @@ export class Memberships {
     // A team without rows is refused before any consensus, because each agreement stores a key that
     // is never deleted. Requests for made-up teams would fill the disk with such keys.
     if (rows.length === 0 && change.type !== 'found') return { refusal: 'no team' }
-    const request = { id, change, by, fullUsers, erasedUsers, nowMs: realEnvironment.wallMs() }
+    const rowVersions = new Map(
+      rows.flatMap(row => (row.value.role === undefined ? [] : [[row.id, row.value.version] as const]))
+    )
+    const nowMs = realEnvironment.wallMs()
+    const request = { id, change, by, fullUsers, erasedUsers, rowVersions, nowMs }
     // Consensus may call the function below several times, and agree on the result of an earlier
     // call. So each call's outcome is kept, under the state that it has returned.
     const outcomes = new Map<TeamState | undefined, Outcome>()

@@ -18,7 +18,8 @@ import { utf8Bytes } from '../../store/support/text.ts'
 import { hashOf } from '../model/ids.ts'
 import { teamLimits } from '../model/team-limits.ts'
 import type { TeamRefusal } from '../model/refusals.ts'
-import { accessesOfRole, rankOf, unlimitedAccesses, type CheckedRules } from '../model/rules.ts'
+import { accessesOfRole, losesAccess, rankOf, unlimitedAccesses, type CheckedRules } from '../model/rules.ts'
+import { arrivalsIn, arrivalsToKeep, invitationsUsedBy, type Arrival } from './arrivals.ts'
 import { aboutId, type AboutRow, type MemberRow, type StoredInvitation } from './stored.ts'
 
 export interface TeamState {
@@ -39,6 +40,13 @@ export interface TeamState {
    * older link, which would undo the admin's change.
    */
   readonly barred: readonly Ban[]
+  /** By which open invitation each user came. It is absent if no invitation is open. */
+  readonly arrivals?: readonly Arrival[] | undefined
+  /**
+   * The invitations that a removal has ended, until they would have expired. They admit nobody, and
+   * serve only to tell the removed user why he is refused.
+   */
+  readonly ended?: readonly EndedInvitation[] | undefined
   /** The ids of the last requests, so that one which is repeated after a crash counts once. */
   readonly requests: readonly string[]
   /**
@@ -59,6 +67,8 @@ export interface TeamState {
  * An older stored ban may lack it, and she is then told `'no invitation'`.
  */
 type Ban = readonly [userHash: string, version: number, refusal?: 'removed']
+
+type EndedInvitation = Pick<TeamState['invitations'][number], 'id' | 'expiresAt' | 'version'>
 
 export type Change =
   | { readonly type: 'found'; readonly name: string; readonly user: string }
@@ -93,6 +103,8 @@ export interface TeamRequest {
   readonly fullUsers: ReadonlySet<string>
   /** Those of the change's users who are erased, and so could never use a role. */
   readonly erasedUsers: ReadonlySet<string>
+  /** The version of each member's row in the team's list, by the hash of her name. */
+  readonly rowVersions: ReadonlyMap<string, number>
   readonly nowMs: number
 }
 
@@ -137,11 +149,12 @@ export function outcomeOf(
   if (removesNonMember && isOwnChoice) return { state, users: [] }
 
   const version = Math.max(state.version + 1, Math.floor(nowMs))
-  const changed = withChange(rules, { ...state, version }, request)
+  const arrivals = arrivalsIn(state, request.rowVersions)
+  const changed = withChange(rules, { ...state, version, arrivals }, request)
   if (typeof changed === 'string') return { refusal: changed }
   if (users.some(user => request.erasedUsers.has(user))) return { refusal: 'erased user' }
   const withErasureMarks = withLeaving(changed, change)
-  const next = pruned(rules, withBans(rolesBefore, withErasureMarks, request), request)
+  const next = pruned(rules, withBans(rules, rolesBefore, withErasureMarks, request), request)
   const refusal = violatedLimit(rules, state, next, request)
   assert(new Map(next.members).size === next.members.length, 'a user is a member once')
   // The back end writes a row into the list of each of `users`. So the removal of a non-member
@@ -191,7 +204,10 @@ function withChange(
       // A member who opens a link again keeps her role.
       if (members.has(change.user)) return state
       const link = invitationFor(state, change, nowMs)
-      return typeof link === 'string' ? link : withRole(link.role)
+      if (typeof link === 'string') return link
+      const joined = withRole(link.role)
+      const arrivals = [...(state.arrivals ?? []), [hashOf(change.user), link.version] as const]
+      return typeof joined === 'string' ? joined : { ...joined, arrivals }
     }
     case 'add':
       return withRole(change.role)
@@ -215,15 +231,16 @@ function withChange(
  * For a guest without a ban, `barredAt` is 0, so none is lower.
  */
 function invitationFor(
-  { invitations, barred }: TeamState,
+  { invitations, barred, ended = [] }: TeamState,
   guest: { readonly id: string; readonly user: string },
   nowMs: number
-): StoredInvitation | TeamRefusal {
-  const link = invitations.find(({ id, expiresAt }) => id === guest.id && expiresAt > nowMs)
-  if (link === undefined) return 'no invitation'
+): TeamState['invitations'][number] | TeamRefusal {
+  const isNamed = ({ id, expiresAt }: EndedInvitation): boolean => id === guest.id && expiresAt > nowMs
+  const link = invitations.find(isNamed)
+  const { version = Infinity } = link ?? ended.find(isNamed) ?? {}
   const hash = hashOf(guest.user)
   const [, barredAt = 0, refusal] = barred.find(([user]) => user === hash) ?? []
-  return link.version < barredAt ? (refusal ?? 'no invitation') : link
+  return (version < barredAt ? refusal : link) ?? 'no invitation'
 }
 
 /**
@@ -327,8 +344,12 @@ export function successorOf(
  * Bans the users whom a change removes or gives another role. A member who leaves by his own choice
  * may come back by his link. But if Ada removes Ben just after he has left, that bans him too, or
  * he could dodge each removal.
+ *
+ * A ban holds for one account. So the invitation by which Ben came ends too, if it would give his
+ * second account any access that he no longer has.
  */
 function withBans(
+  rules: CheckedRules,
   before: ReadonlyMap<string, string>,
   state: TeamState,
   { change, by }: TeamRequest
@@ -339,7 +360,21 @@ function withBans(
     change.type === 'remove' || (before.has(user) && before.get(user) !== after.get(user))
   const users = usersOf(change).filter(user => user !== by && isChanged(user))
   for (const hash of users.map(hashOf)) barred.set(hash, [hash, state.version, 'removed'])
-  return { ...state, barred: [...barred.values()].toSorted(([, a], [, b]) => a - b) }
+  const ending = new Set(
+    users.flatMap(user => {
+      const role = after.get(user)
+      return invitationsUsedBy(user, state.arrivals ?? [], state.invitations).filter(
+        invitation => role === undefined || losesAccess(rules, invitation.role, role)
+      )
+    })
+  )
+  const ended = [...ending].map(({ id, expiresAt, version }) => ({ id, expiresAt, version }))
+  return {
+    ...state,
+    invitations: state.invitations.filter(invitation => !ending.has(invitation)),
+    ended: [...(state.ended ?? []), ...ended],
+    barred: [...barred.values()].toSorted(([, a], [, b]) => a - b)
+  }
 }
 
 /**
@@ -356,12 +391,17 @@ function pruned(rules: CheckedRules, state: TeamState, { id, nowMs }: TeamReques
     ({ by, expiresAt, version }) =>
       expiresAt > nowMs && version > forgottenAt && mayManage(rules, members, by)
   )
+  const ended = (state.isDeleted ? [] : (state.ended ?? []))
+    .filter(({ expiresAt }) => expiresAt > nowMs)
+    .slice(-teamLimits.invitations)
   // A ban matters only while an older invitation exists. Without invitations this is `Infinity`,
   // and all bans go.
-  const oldest = Math.min(...invitations.map(({ version }) => version))
+  const oldest = Math.min(...[...invitations, ...ended].map(({ version }) => version))
   return {
     ...state,
     invitations,
+    arrivals: arrivalsToKeep({ ...state, invitations }),
+    ended: ended.length === 0 ? undefined : ended,
     barred: state.barred.filter(([, version]) => version > oldest),
     requests: [...state.requests, id].slice(-requestsMax)
   }

@@ -145,7 +145,8 @@ export interface Team<Rules extends AppRules = TeamRules> extends TeamInfo<Rules
    */
   setRole(this: void, user: string, role: RoleOf<Rules>): Promise<void>
   /**
-   * Removes a member, who then cannot come back by an earlier invitation. Their entries stay.
+   * Removes a member, who then cannot come back by an earlier invitation. The invitation by which
+   * they came ends for everybody. Their entries stay.
    *
    * @example await team.remove('ben')
    */

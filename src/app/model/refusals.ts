@@ -16,7 +16,7 @@ const refusals = {
   ],
   'no invitation': [
     'ERR_NOT_FOUND',
-    'This invitation has expired, or was withdrawn. Ask for a new one.'
+    'This invitation has expired, was withdrawn, or has ended with the removal of a member who came by it. Ask for a new one.'
   ],
   removed: [
     'ERR_NOT_FOUND',

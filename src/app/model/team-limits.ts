@@ -15,6 +15,8 @@ export const teamLimits = {
    * dropped, and the links that they applied to are closed.
    */
   barred: 2000,
+  /** A team remembers this many times by which open invitation a present or past member came. */
+  arrivals: 2500,
   nameBytes: 1024,
   /** The length of the name of a collection or a role. */
   ruleNameBytes: 32,

@@ -150,6 +150,7 @@ describe('a team state', () => {
       by: undefined,
       fullUsers: new Set(),
       erasedUsers: new Set(),
+      rowVersions: new Map(),
       nowMs: 1
     })
   const changed = (...given: Parameters<typeof after>) => {
