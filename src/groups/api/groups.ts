@@ -223,10 +223,12 @@ export interface Groups {
   sync(): Promise<readonly UnsyncedGroup[]>
   /**
    * Moves the group to a new link, with its data. Send the link of the new `invite` to those who
-   * stay. The old link still opens the old mailbox, unless `peer.eraseMailbox()` was called before.
-   * With the option `people`, an owner's call erases that mailbox, and all listed members follow by
-   * themselves. If a member who is no owner makes the call, she becomes the owner of the new link,
-   * and must send it to the others by hand.
+   * stay. The call fetches the old link's mailbox and photos, and then erases them. If it cannot, as
+   * when the device is offline, the next `open` or `sync` does, and `sync` reports it until then.
+   *
+   * An owner's call needs the relay, and all listed members follow by themselves. If the group has
+   * an owner and somebody else makes the call, she only splits off: she owns the new link, and the
+   * old one stays open.
    *
    * @throws StoreError `ERR_READ_ONLY` on a device that may only read
    * @example const replaced = await groups.replaceLink(group.id)

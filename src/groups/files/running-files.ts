@@ -161,6 +161,11 @@ export class RunningFiles {
       await this.#sweeper.sweep(AbortSignal.any([signal, this.#closed.signal]))
   }
 
+  /** Rejects unless the current link has all needed files that earlier links have at `relay`. */
+  takeOverFrom(relay: string): Promise<void> {
+    return this.#sweeper.takeOverFrom(relay)
+  }
+
   /** Queues an encrypted file from another device for upload. Rejects unless it fits its name. */
   async addEncrypted(name: string, blob: Blob): Promise<void> {
     const hash = await hashOf(blob)

@@ -75,6 +75,13 @@ export function relayAlbumsOf({ secret, cluster, relays }: Invite): readonly Rel
 export const albumsOf = (invite: Invite): readonly Album[] =>
   relayAlbumsOf(invite).map(({ album }) => album)
 
+export async function eraseAlbumAt(link: Invite, relay: string, signal: AbortSignal): Promise<void> {
+  for (const album of albumsOf({ ...link, relays: [relay] }))
+    await eraseAlbum(album, Date.now(), signal).catch((error: unknown) => {
+      if (!keepsNoFiles(error)) throw error
+    })
+}
+
 /**
  * Asks albums for their state. Those that answer are `seen`, and the errors of the others are
  * `failures`. A relay that keeps no files is in neither.
@@ -219,6 +226,25 @@ export class Sweeper {
         'ERR_NETWORK',
         "This device has not fetched the group's mailbox. Try again when it is up to date."
       )
+    })
+  }
+
+  /**
+   * Copies the needed files of earlier links at `relay` to the current link, and rejects if one is
+   * left behind. The caller has read the mailbox. Only one album is swept, so that another relay
+   * that is away does not hold this one up.
+   */
+  takeOverFrom(relay: string): Promise<void> {
+    return this.#mutex.run(async () => {
+      const { invite, closed } = this.#dependencies
+      this.carryFrom(each => each === relay)
+      const albums = relayAlbumsOf(invite)
+      const target = albums.find(each => each.relay === relay) ?? albums[0]
+      if (target === undefined) return
+      const failures = await this.#sweepAlbum(target, false, closed).catch((error: unknown) =>
+        keepsNoFiles(error) && target.relay === relay ? [] : [error]
+      )
+      if (failures.length > 0) throw failures[0]
     })
   }
 

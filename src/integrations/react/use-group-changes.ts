@@ -86,7 +86,7 @@ const risksOfForgetting: Partial<Record<string, 'unsent edits' | 'no owner' | 'o
 
 /**
  * The value of `useLinkReplacement`. The risk `'old links stay'` says that the old link's mailbox
- * cannot be erased now, so whoever has the old link can still read it.
+ * cannot be erased now, so whoever has the old link can read it until this device is online again.
  */
 export interface LinkReplacement extends ForcibleCall<'old links stay'> {
   /**
@@ -98,8 +98,8 @@ export interface LinkReplacement extends ForcibleCall<'old links stay'> {
 }
 
 /**
- * For a dialog that confirms `groups.replaceLink`. In a group without an owner, `run` first fetches
- * and erases the old mailbox. `effect` is about the group as it was when the component appeared.
+ * For a dialog that confirms `groups.replaceLink`. `effect` is about the group as it was when the
+ * component appeared.
  *
  * @example const { effect, risk, run } = useLinkReplacement(groups, group, peer)
  */
@@ -112,11 +112,13 @@ export function useLinkReplacement(
   // recomputed `effect` would change the dialog's text while she still looks at it.
   const [effect] = useState(() => effectOfReplacing(group))
   const replace: Call = async ({ force }) => {
-    if (effect === 'cuts off') await eraseMailbox(peer, force)
+    const isOffline = !navigator.onLine || peer?.group().snapshot().mailbox === 'away'
+    if (effect === 'cuts off' && isOffline && !force)
+      throw new StoreError('ERR_MAILBOX', 'The old link cannot end while no relay answers.')
     await groups.replaceLink(group.id)
   }
   const riskOf = (error: StoreError): 'old links stay' | undefined =>
-    effect === 'cuts off' && isRelayAway(error) ? 'old links stay' : undefined
+    effect === 'cuts off' && error.code === 'ERR_MAILBOX' ? 'old links stay' : undefined
   return { ...useForcible(replace, riskOf), effect }
 }
 
@@ -129,14 +131,3 @@ function effectOfReplacing({ isOwner, invite }: Group): LinkReplacement['effect'
   return invite.roster === undefined ? 'cuts off' : 'splits off'
 }
 
-const isRelayAway = (error: unknown): boolean => isStoreError(error) && error.code === 'ERR_MAILBOX'
-
-async function eraseMailbox(peer: Peer | undefined, isForced: boolean): Promise<void> {
-  if (peer === undefined)
-    throw new StoreError('ERR_USAGE', 'The group is still opening. Try again in a moment.')
-  try {
-    await peer.eraseMailbox()
-  } catch (error) {
-    if (!isForced || !isRelayAway(error)) throw error
-  }
-}

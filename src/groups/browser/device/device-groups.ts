@@ -69,6 +69,7 @@ import { storedProgress, type Progress } from './stored-group.ts'
 
 const groupsMax = 1000
 const nameLengthMax = 1000
+const endingLinksMax = 256
 const idBytes = 8
 const featureNames = ['people', 'files', 'notifications', 'history'] as const
 
@@ -243,11 +244,14 @@ export class DeviceGroups implements InnerGroups {
       return this.#groupOf(recordWithId(await this.#records.read(), id))
     const old = recordWithId(await this.#records.read(), id)
     const { isWaiting } = await storedProgress(this.#records, old)
-    return this.#move(old, replaceInvite(old.invite), moved =>
+    // A link with an owner is not this user's to end. She only splits off, and the others go on.
+    const isEnding = old.invite.roster === undefined && this.#options.mailbox !== false
+    return this.#move(old, replaceInvite(old.invite), moved => {
+      const endingLinks = [old.invite, ...(moved.endingLinks ?? [])].slice(0, endingLinksMax)
       // A *founder* has nothing to download under the new link. This device is one, unless it was
       // still waiting for the group's data.
-      this.#withOwner({ ...moved, isFounder: !isWaiting })
-    )
+      return this.#withOwner({ ...moved, isFounder: !isWaiting, ...(isEnding && { endingLinks }) })
+    })
   }
 
   async forget(id: string, options?: Parameters<Groups['forget']>[1]): Promise<void> {
@@ -263,6 +267,9 @@ export class DeviceGroups implements InnerGroups {
     const record = recordWithId(await this.#records.read(), id)
     await this.#peers.during(record, async peer => {
       if (peer.cluster !== record.invite.cluster) throw replacedError()
+      const problem = await this.#peers.endLinks(record, peer)
+      if (problem !== undefined && !isForced)
+        throw new StoreError('ERR_UNSENT_WRITES', `Nothing was deleted. ${problem} Try again, or pass force: true.`)
       await forgetData(peer, this.#records, record, this.#features, isForced)
       await deleteStrayDatabases(this.#records, record)
       await this.#people?.markForgotten(id)
@@ -318,6 +325,7 @@ export class DeviceGroups implements InnerGroups {
     const successor = await this.#people?.successorOf(invite)
     if (successor !== undefined)
       return this.#groupOf(recordWithId(await this.#records.read(), successor))
+    await this.#refuseIfDead(invite)
     const record = await this.#write(records => recordFor(records, invite, this.#records.app))
     const group = await this.#groupOf(record)
     if (makesObsolete(record, invite)) return group
@@ -346,6 +354,16 @@ export class DeviceGroups implements InnerGroups {
     )
     if (readOnlyCopy !== undefined) await this.#forget(readOnlyCopy.id, false)
     return moved
+  }
+
+  /** A group that this device has opens under any link, since its data is here. */
+  async #refuseIfDead(invite: Invite): Promise<void> {
+    const isKnown = (record: GroupRecord): boolean =>
+      hasSameLink(record, { invite }) || makesObsolete(record, invite)
+    if (this.#options.mailbox === false || (await this.#records.read()).some(isKnown)) return
+    // A page that is offline may be unable to load the check, and joins without it.
+    const check = await import('./dead-link.ts').catch(() => undefined)
+    await check?.refuseDeadLink(this.#peers.inviteOf(invite))
   }
 
   /**
@@ -380,8 +398,11 @@ export class DeviceGroups implements InnerGroups {
       })
     })
     // The group's storage is adapted to the new link during the start of a peer. So a peer is
-    // started here just for that, and is stopped at once.
-    await this.#peers.during(record, peer => peer.stop())
+    // started here just for that, and to end the old link. If that fails, a later start goes on.
+    await this.#peers.during(record, async peer => {
+      await this.#peers.endLinks(record, peer)
+      await peer.stop()
+    })
     // That start has merged the other storages, but `record` is from before it and still lists
     // them. They are left out here, or the result would report unsent edits (`#describe`).
     return this.#groupOf(storagesToMerge(record).reduce(withoutStorage, record))

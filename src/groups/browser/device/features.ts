@@ -74,6 +74,13 @@ export interface FeatureHooks {
    */
   flush(peer: Peer, signal: AbortSignal): Promise<string | undefined>
   /**
+   * Is called before the mailbox of a replaced link is erased at `relay`. It copies what the feature
+   * has there under earlier links to the current one. If it rejects, nothing is erased.
+   */
+  takeOverFrom?(peer: Peer, relay: string): Promise<void>
+  /** Erases what the feature has at `relay` under the replaced link `old`. */
+  eraseAt?(old: Invite, relay: string, signal: AbortSignal): Promise<void>
+  /**
    * Is called before a peer stops that ran only for one call, such as a removal. It never rejects.
    */
   beforeStop?(peer: Peer): Promise<void>

@@ -38,6 +38,7 @@ import { checkLink, type LinkChangeOptions } from '../../../store/support/link-c
 import { Mutex } from '../../../store/support/mutex.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { droppedRelaysOf, droppedUrlsOf } from './dropped-relays.ts'
+import type { Ending } from './ending-links.ts'
 import type { FeatureHooks } from './features.ts'
 import type { GroupList } from './group-list.ts'
 import { hasSameLink, recordWithId, type GroupRecord, type GroupRecords } from './group-records.ts'
@@ -130,6 +131,7 @@ export class GroupPeers {
         this.#track(open)
         withPeople?.started(peer)
         for (const feature of this.#features) feature.started(open.record, peer)
+        this.#keepEndingLinks(open)
         return peer
       }
     } catch (error) {
@@ -151,6 +153,33 @@ export class GroupPeers {
     } finally {
       for (const feature of this.#features) await feature.beforeStop?.(peer)
       await this.#stop(peer)
+    }
+  }
+
+  /** Ends the group's replaced links. Resolves to a sentence for the user if one is still open. */
+  async endLinks({ id, endingLinks }: GroupRecord, peer: Peer): Promise<string | undefined> {
+    if (endingLinks === undefined) return undefined
+    return import('./ending-links.ts').then(({ endLinks }) => endLinks(this.#endingOf(id, peer)), reasonOf)
+  }
+
+  #keepEndingLinks({ record, peer, isForOneCall }: OpenGroup): void {
+    if (record.endingLinks === undefined || isForOneCall) return
+    const warn = (reason: unknown): void =>
+      (this.#options.logger ?? consoleLogger).warn('an old link has not ended yet', { reason: reasonOf(reason) })
+    import('./ending-links.ts')
+      .then(({ keepEndingLinks }) => keepEndingLinks(this.#endingOf(record.id, peer), warn))
+      .catch(warn)
+  }
+
+  #endingOf(id: string, peer: Peer): Ending {
+    const { blockedRelays: _ofGroups, ...options } = this.#options
+    return {
+      id,
+      peer,
+      records: this.#records,
+      features: this.#features,
+      inviteOf: invite => this.inviteOf(invite),
+      openInMemory: invite => this.#createPeer({ ...options, ...invite, storage: 'memory' })
     }
   }
 
@@ -323,6 +352,7 @@ export class GroupPeers {
     relinking.follow(options)
     withPeople?.started(peer)
     for (const feature of this.#features) feature.relinked(record, peer)
+    this.#keepEndingLinks(open)
     // The merge is not awaited. It needs the tab that runs the peer under the new link, and that
     // tab may be waiting for this check.
     this.#mergeStorages(record, peer).catch((error: unknown) => {

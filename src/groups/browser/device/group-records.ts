@@ -40,6 +40,8 @@ export interface GroupRecord {
    * whether *some* mailbox has them. The field is missing until a sync has stored it.
    */
   readonly syncedRelays?: readonly string[]
+  /** The replaced links that this device has yet to end (`ending-links.ts`). */
+  readonly endingLinks?: readonly Invite[] | undefined
   /** Read this field through `dropped-relays.ts`. */
   readonly droppedRelays?: readonly DroppedRelay[]
   /** Only the option `people` reads and writes this field. */

@@ -88,7 +88,8 @@ export class GroupSync {
     const syncedRelays = progress.isInMailbox ? (record.syncedRelays ?? invite.relays) : []
     const mailboxes = await checkMailboxes(invite, rows, syncedRelays)
     const hasWork =
-      mailboxes !== 'erased' && (await this.#hasFeatureWork(record, dropped.answering))
+      mailboxes !== 'erased' &&
+      (record.endingLinks !== undefined || (await this.#hasFeatureWork(record, dropped.answering)))
     // `storagesToMerge` are the group's storages from other links, which have yet to be merged.
     const needsPeer = mailboxes === 'different' || storagesToMerge(record).length > 0 || hasWork
     if (needsPeer) return runPeer()
@@ -110,6 +111,7 @@ export class GroupSync {
     if (record === undefined || (await isRunning(databaseOf(this.#records, record))))
       return undefined
     return this.#peers.during(record, async peer => {
+      const linkProblem = await this.#peers.endLinks(record, peer)
       await untilSettled(peer, peerRunMsMax, droppedRelays)
       await this.#peers.saveSyncedRelays(record, peer)
       // Only received changes count as news. A changed mailbox may hold just a compaction, or an
@@ -119,7 +121,7 @@ export class GroupSync {
       const featureProblems = await Promise.all(
         this.#features.map(feature => feature.flush(peer, signal))
       )
-      return problemOf(peer) ?? featureProblems.find(problem => problem !== undefined)
+      return problemOf(peer) ?? linkProblem ?? featureProblems.find(problem => problem !== undefined)
     })
   }
 

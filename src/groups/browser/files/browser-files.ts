@@ -28,6 +28,7 @@ import { OptionReader } from '../../../store/support/option-reader.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { moveFiles } from '../../files/move-files.ts'
 import { RunningFiles, type FilesLink, type UnsentFlag } from '../../files/running-files.ts'
+import { eraseAlbumAt } from '../../files/sweeper.ts'
 import type { GroupFilesCalls, GroupFilesOptions } from '../../files/types.ts'
 import { deleteMemory, memoryIn } from './browser-file-memory.ts'
 import { droppedUrlsOf } from '../device/dropped-relays.ts'
@@ -277,6 +278,14 @@ class BrowserFiles implements FeatureHooks {
 
   async flush(peer: Peer, signal: AbortSignal): Promise<string | undefined> {
     return this.#running.get(peer)?.flush(signal).catch(reasonOf)
+  }
+
+  async takeOverFrom(peer: Peer, relay: string): Promise<void> {
+    await this.#running.get(peer)?.takeOverFrom(relay)
+  }
+
+  eraseAt(old: Invite, relay: string, signal: AbortSignal): Promise<void> {
+    return eraseAlbumAt(old, relay, signal)
   }
 
   async beforeStop(peer: Peer): Promise<void> {

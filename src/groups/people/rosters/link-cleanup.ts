@@ -10,11 +10,10 @@
  *   relays, its rosters go to another register. The former register is then a *forward*: its last
  *   roster leads to the new register.
  */
-import type { PeerId } from '../../../dynamo/core/identifiers.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Peer } from '../../../store/api/peer.ts'
-import { nonceBytes, sealSegment } from '../../../store/mailbox/format/body.ts'
-import { portableCipher } from '../../../store/mailbox/format/cipher.ts'
+import { nonceBytes } from '../../../store/mailbox/format/body.ts'
+import { erasedSegment } from '../../../store/mailbox/format/erased.ts'
 import { mailboxKeys } from '../../../store/mailbox/format/keys.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
 import { until } from '../../../store/support/live.ts'
@@ -159,13 +158,10 @@ async function erase(
 ): Promise<void> {
   const keys = mailboxKeys(secret, cluster)
   const port = host.mailbox(relay, keys.id)
-  const source = { origin: peer.replicaId, keys: 0, awaited: peer.replicaId }
-  const summary = { source, writer: peer.peerId as PeerId, wallMs: 0, isErased: true }
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const header = replacingAll(await listingAt(port))
     const nonce = host.environment.randomBytes(nonceBytes)
-    const segment = await sealSegment(portableCipher(keys), header, { summary, entries: [] }, nonce)
-    if (await isAppended(port, segment)) return
+    if (await isAppended(port, await erasedSegment(keys, header, peer, nonce))) return
   }
   throw busyError()
 }

@@ -65,7 +65,7 @@ const commonWords = (group: string) => ({
     'unsent edits': 'Some of your edits or files have reached nobody yet, and would be lost.',
     'no owner': `You own this ${group}, so hand it over under “Members” first. Otherwise it has no owner, unless you have a linked device. Unsent edits would be lost.`,
     offline: `This device is offline. Unsent edits would be lost, and if the ${group} was just handed over to you, it would have no owner.`,
-    'old links stay': `You seem to be offline. If you go on now, the old links still open the old ${group}, and your friends are not told to switch.`
+    'old links stay': `You seem to be offline. If you go on now, the old links still open the ${group}, until you next use this app online.`
   }
 })
 
