@@ -250,7 +250,7 @@ function noAnswerError(
   const question =
     relays.length === 0
       ? 'Is one running there?'
-      : `Is a member online, and is the relay running? A command does not read a group's mailbox. ${alwaysOnCopyRemedy}`
+      : `Is a member online, is the relay running, and has the link not been replaced? A command does not read a group's mailbox. ${alwaysOnCopyRemedy}`
   return new StoreError(
     'ERR_NETWORK',
     `No peer answered within ${timeoutMs} ms at ${join.join(', ')}. ${question}`,

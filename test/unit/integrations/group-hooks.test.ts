@@ -6,7 +6,8 @@ import { groupStatusOf, type StatusFacts } from '../../../src/integrations/react
 import { createInvite } from '../../../src/platforms/invite.ts'
 import { inviteLink } from '../../../src/store/engine/invite/invite.ts'
 import { deviceLinkOf } from '../../../src/groups/people/keyrings/device-link.ts'
-import { invitationLinkOf } from '../../../src/groups/people/invitations/invitation-link.ts'
+import { readOnlyInvite } from '../../../src/store/peer/read-only-invite.ts'
+import { invitationLinkOf, readInvitationLink } from '../../../src/groups/people/invitations/invitation-link.ts'
 import { keyPairOf } from '../../../src/groups/people/keys/person-key.ts'
 
 type Facts = Partial<
@@ -63,14 +64,30 @@ test("join ignores an app's own field `invitation`, as release 0.9.0 does", asyn
   const [page, token] = ['https://app.example/', 'ab'.repeat(32)]
   const groups = openGroups({ relays: 'https://relay.example' })
   const ownLinks = [
-    `${page}#invitation=${token}`,
+    `${page}#invitation=to-the-races`,
     `${page}#invitation=${token.slice(0, 40)}&from=mail`,
     `${page}#/races?invitation=${token.slice(0, 40)}&relay=1`
   ]
   for (const link of ownLinks) expect(await groups.join(link)).toBeUndefined()
   const invitation = invitationLinkOf(page, { secret: token, relay: 'https://relay.example' })
-  for (const link of [invitation, invitation.slice(0, -20)]) {
-    expect(linkKindOf(link)).toBe('invitation')
-    await expect(groups.join(link)).rejects.toMatchObject({ code: 'ERR_INVITE' })
+  expect(linkKindOf(invitation)).toBe('invitation')
+  await expect(groups.join(invitation)).rejects.toMatchObject({ code: 'ERR_INVITE' })
+})
+
+test('a link that is cut off anywhere after its first "=" says so', async () => {
+  const [page, relay] = ['https://app.example/', 'https://relay.example']
+  const groups = openGroups({ relays: relay })
+  const invite = { ...createInvite({ relays: relay }), roster: 'cd'.repeat(32) }
+  const cutsOf = (link: string) =>
+    Array.from(link, (_, length) => link.slice(0, length)).filter(cut => cut.includes('='))
+  for (const link of [invite, readOnlyInvite(invite)].map(each => inviteLink(page, each)))
+    for (const cut of cutsOf(link)) {
+      expect(linkKindOf(cut)).toBe('group')
+      await expect(groups.join(cut)).rejects.toThrow('cut short')
+    }
+  for (const cut of cutsOf(invitationLinkOf(page, { secret: 'ab'.repeat(32), relay }))) {
+    expect([linkKindOf(cut), linkKindOf(`${cut}…`)]).toEqual(['invitation', 'invitation'])
+    expect(() => readInvitationLink(cut)).toThrow('cut short')
+    await expect(groups.join(cut)).rejects.toMatchObject({ code: 'ERR_INVITE' })
   }
 })

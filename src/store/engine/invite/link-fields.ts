@@ -5,6 +5,8 @@ import { kindOf, urlOf } from '../../support/text.ts'
 export type Field = [name: string, value: string]
 
 const linkLengthMax = 65_536
+/** An invitation that ends before its relay, perhaps with the dots of an app that has shortened it. */
+const CUT_INVITATION = /^invitation=(?:[\da-f]{0,64}|[\da-f]{64}&[a-z;]{0,9})(?:\.+|…|%E2%80%A6)?$/
 
 /** `problem` must quote nothing of the link: in a damaged link, the secret can be in any field. */
 export function inviteError(problem: string): StoreError {
@@ -19,12 +21,19 @@ export function linkWith(page: string | URL, fields: Field[]): string {
  * True for the link of a personal invitation, even if its later fields are cut off. Such a link
  * invites a person without giving her the group's secret: it has a field `invitation` in place of
  * `secret`. An app's own links may have a field of that name too. So the link counts only if that
- * field has 64 hexadecimal digits, and the link also names a relay.
+ * field has 64 hexadecimal digits and the link also names a relay, or if its whole fragment is the
+ * beginning of such a link.
  */
 export function isInvitationLink(link: string | URL): boolean {
-  const fields = fieldsOf(apartFromRoute(fragmentOf(link)))
+  const fragment = fragmentOf(link)
+  if (CUT_INVITATION.test(fragment.replace(/\s|%(?:20|0D|0A|09)/gi, ''))) return true
+  const fields = fieldsOf(apartFromRoute(fragment))
   const hasSecret = /^[\da-f]{64}$/.test(fields.get('invitation') ?? '')
   return hasSecret && fields.has('relay') && !fields.has('secret')
+}
+
+export function isCutBeforeChecksum(link: string | URL): boolean {
+  return (fieldsOf(apartFromRoute(fragmentOf(link))).get('check') ?? '').length < 8
 }
 
 /** The fragment of a link, without `#`. A text that is no URL is taken as a fragment. */
