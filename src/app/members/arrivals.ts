@@ -64,14 +64,12 @@ export function arrivalsToKeep({
 }: Team): readonly Arrival[] | undefined {
   if (invitations.length === 0) return undefined
   const hashes = new Set(members.map(([user]) => hashOf(user)))
-  const open = new Map(arrivals.map(arrival => [arrival.join(), arrival]))
-    .values()
-    .filter(arrival => invitations.some(invitation => covers(arrival, invitation)))
-    .toArray()
+  const distinct = [...new Map(arrivals.map(arrival => [arrival.join(), arrival])).values()]
+  const open = distinct.filter(arrival => invitations.some(each => covers(arrival, each)))
   const ofMembers = open.filter(([hash]) => hashes.has(hash))
   const ofPast = open.filter(([hash]) => !hashes.has(hash))
   const byInvitation = new Set(ofMembers.map(([hash]) => hash))
-  const byNone = [...hashes.difference(byInvitation)].map((hash): Arrival => [hash, 0])
+  const byNone = [...hashes].filter(hash => !byInvitation.has(hash)).map((hash): Arrival => [hash, 0])
   // The past members are the first to be dropped. A member whose only arrival is dropped counts as
   // one of 0.10.0, whose removal ends too many invitations rather than too few.
   return [...ofPast, ...byNone, ...ofMembers].slice(-teamLimits.arrivals)
