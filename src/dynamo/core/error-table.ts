@@ -187,7 +187,7 @@ export interface ErrorTable {
   /**
    * No reachable peer has room for the write, or a storage has no room for its migration:
    * `storageBytesMax`, the disk or the browser's quota is used up.
-   * @remedy Delete something, free some space, or raise `storageBytesMax`.
+   * @remedy Free some space on the disk. At `storageBytesMax`, raise it or delete entries.
    */
   ERR_QUOTA: 'QuotaError'
   /**

@@ -109,8 +109,8 @@ export interface PeerEvents {
     readonly outcome: WriteOutcome
   }
   /**
-   * The storage has refused a write for lack of space. Delete something, or raise
-   * `storageBytesMax`.
+   * The storage has refused a write for lack of space. Free some space on the disk. At
+   * `storageBytesMax`, raise it or delete entries. A browser at its quota may refuse deletes too.
    */
   'storage:full': { readonly message: string }
   /**

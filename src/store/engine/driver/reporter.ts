@@ -133,7 +133,7 @@ export function reporter(
         options.logger.warn('the storage failed', { code: event.code })
         return event.code === 'ERR_QUOTA'
           ? events.emit('storage:full', {
-              message: 'The storage is full: writes are refused until something is deleted.'
+              message: 'The storage is full: writes are refused until it has room.'
             })
           : undefined
       case 'row-damaged':

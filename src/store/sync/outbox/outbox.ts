@@ -618,7 +618,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (failure !== undefined) driver.checkGone(failure)
     if (failure?.code === 'ERR_QUOTA' && (entry.stage === 'waiting' || entry.stage === 'draft'))
       events.emit('storage:full', {
-        message: 'The storage is full: writes are refused until something is deleted.'
+        message: 'The storage is full: writes are refused until it has room.'
       })
     // A failure matters to the callers only if the entry has no row from an earlier commit.
     const failureWithoutRow = this.#rows.isStored(entry) ? undefined : failure

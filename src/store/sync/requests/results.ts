@@ -175,7 +175,7 @@ export const PUT_ERRORS: {
   full: [
     'ERR_QUOTA',
     'No reachable peer has room for this write. ' +
-      'Free space on its disk, or delete something. If storageBytesMax is set, raise it.'
+      'Free space on its disk. If storageBytesMax is set, raise it, or delete entries.'
   ],
   failed: [
     'ERR_IO',
