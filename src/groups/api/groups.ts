@@ -173,7 +173,8 @@ export interface Groups {
    * or if the user declines. It works offline. Only a link of `groups.people.invite`
    * needs a relay, and the option `people`.
    *
-   * @throws StoreError `ERR_INVITE` if the link is cut short or damaged. For an invitation that is
+   * @throws StoreError `ERR_INVITE` if the link is cut short or damaged, or if a relay says that it
+   * was replaced, and then `details.link` is `'replaced'`. For an invitation that is
    * over, `details.invitation` is `'used'`, `'withdrawn'` or `'expired'`. `ERR_MAILBOX` if no relay
    * has the invitation now: opening the link again is safe
    * @example const joined = await groups.join(location.href, { confirmReplacement: ({ name }) => confirm(`New link for ${name}?`) })

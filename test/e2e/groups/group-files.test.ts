@@ -204,6 +204,48 @@ test('a member who has only seen a photo puts it back, and an altered photo is n
   expect(await lookAt(cy, 'seen', 'unseen')).toEqual(['whole', 'ERR_NOT_FOUND'])
 })
 
+test.each(['online', 'offline, and then a sync', 'offline, with an open page'])(
+  'replaceLink without people ends the old link and keeps what only it had: %s',
+  async way => {
+    const relay = await newRelay()
+    const { ada, invite } = await founder(relay.url, '?hasNoPeople')
+    await send(ada, 'early')
+    const late = await send(await device(invite, '?hasNoPeople'), 'late')
+    const { id } = await groupOf(ada)
+    if (way !== 'online') await relay.stop()
+    if (way.endsWith('open page')) await ada.evaluateHandle(() => filesTab.opened())
+    const next = await ada.evaluate(own => filesTab.groups.replaceLink(own), id)
+    if (way !== 'online') await relay.start()
+    if (way.endsWith('sync')) {
+      await ada.reload()
+      expect(await sync(ada)).toEqual([])
+    }
+    const oldAlbum = albumAt(relay.url, invite)
+    await expect.poll(() => oldAlbum.lastStatement(never)).toMatchObject({ isErased: true })
+    await expect(oldAlbum.read(nameOfPath(late.path), 0, () => {}, never)).rejects.toMatchObject({
+      code: 'ERR_NOT_FOUND'
+    })
+    const stranger = await device(undefined, '?hasNoPeople')
+    for (const old of [invite, readOnlyInvite(invite)])
+      await expect(
+        stranger.evaluate(link => filesTab.groups.join(link), inviteLink(site.url, old))
+      ).rejects.toThrow('no longer works')
+    expect(await groupOf(stranger)).toBeUndefined()
+    const friend = await device(next.invite, '?hasNoPeople')
+    expect(await lookAt(friend, 'early', 'late')).toEqual(['whole', 'whole'])
+  }
+)
+
+test('a member who splits off leaves the link of the others open', async () => {
+  const relay = await newRelay()
+  const { ada, invite } = await founder(relay.url)
+  await send(ada, 'tea')
+  const ben = await device(invite)
+  await lookAt(ben, 'tea')
+  await ben.evaluate(id => filesTab.groups.replaceLink(id), (await groupOf(ben)).id)
+  expect(await lookAt(await device(invite), 'tea')).toEqual(['whole'])
+})
+
 test('photos outlast a removal with no second upload, and the removed person can neither read nor delete', async () => {
   const relay = await newRelay()
   const { ada, invite } = await founder(relay.url)

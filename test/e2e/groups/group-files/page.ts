@@ -43,7 +43,7 @@ async function needed(peer: Peer) {
   return (await photosOf(peer).entries()).entries.map(({ value }) => photoOf(value))
 }
 const groups = openGroups({
-  people,
+  ...((query.has('hasNoPeople') ? {} : { people }) as { people: typeof people }),
   files: groupFiles({ needed }),
   ...((query.has('hasHistory') ? { history } : {}) as { history: typeof history }),
   ...(query.has('blocked') && { blockedRelays: query.getAll('blocked') }),
