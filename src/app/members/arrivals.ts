@@ -39,7 +39,10 @@ export function arrivalsIn(
   if (invitations.length === 0) return []
   const known = new Set(arrivals.map(([hash]) => hash))
   const unknown = members.map(([user]) => hashOf(user)).filter(hash => !known.has(hash))
-  return [...arrivals, ...unknown.map((hash): Arrival => [hash, 0, rowVersions.get(hash) ?? version])]
+  return [
+    ...arrivals,
+    ...unknown.map((hash): Arrival => [hash, 0, rowVersions.get(hash) ?? version])
+  ]
 }
 
 /** Returns the open invitations by which this user came, or may have come. */
@@ -69,7 +72,9 @@ export function arrivalsToKeep({
   const ofMembers = open.filter(([hash]) => hashes.has(hash))
   const ofPast = open.filter(([hash]) => !hashes.has(hash))
   const byInvitation = new Set(ofMembers.map(([hash]) => hash))
-  const byNone = [...hashes].filter(hash => !byInvitation.has(hash)).map((hash): Arrival => [hash, 0])
+  const byNone = [...hashes]
+    .filter(hash => !byInvitation.has(hash))
+    .map((hash): Arrival => [hash, 0])
   // The past members are the first to be dropped. A member whose only arrival is dropped counts as
   // one of 0.10.0, whose removal ends too many invitations rather than too few.
   return [...ofPast, ...byNone, ...ofMembers].slice(-teamLimits.arrivals)

@@ -168,7 +168,9 @@ export class Memberships {
     // is never deleted. Requests for made-up teams would fill the disk with such keys.
     if (rows.length === 0 && change.type !== 'found') return { refusal: 'no team' }
     const rowVersions = new Map(
-      rows.flatMap(row => (row.value.role === undefined ? [] : [[row.id, row.value.version] as const]))
+      rows.flatMap(row =>
+        row.value.role === undefined ? [] : [[row.id, row.value.version] as const]
+      )
     )
     const nowMs = realEnvironment.wallMs()
     const request = { id, change, by, fullUsers, erasedUsers, rowVersions, nowMs }

@@ -18,7 +18,13 @@ import { utf8Bytes } from '../../store/support/text.ts'
 import { hashOf } from '../model/ids.ts'
 import { teamLimits } from '../model/team-limits.ts'
 import type { TeamRefusal } from '../model/refusals.ts'
-import { accessesOfRole, losesAccess, rankOf, unlimitedAccesses, type CheckedRules } from '../model/rules.ts'
+import {
+  accessesOfRole,
+  losesAccess,
+  rankOf,
+  unlimitedAccesses,
+  type CheckedRules
+} from '../model/rules.ts'
 import { arrivalsIn, arrivalsToKeep, invitationsUsedBy, type Arrival } from './arrivals.ts'
 import { aboutId, type AboutRow, type MemberRow, type StoredInvitation } from './stored.ts'
 
@@ -235,7 +241,8 @@ function invitationFor(
   guest: { readonly id: string; readonly user: string },
   nowMs: number
 ): TeamState['invitations'][number] | TeamRefusal {
-  const isNamed = ({ id, expiresAt }: EndedInvitation): boolean => id === guest.id && expiresAt > nowMs
+  const isNamed = ({ id, expiresAt }: EndedInvitation): boolean =>
+    id === guest.id && expiresAt > nowMs
   const link = invitations.find(isNamed)
   const { version = Infinity } = link ?? ended.find(isNamed) ?? {}
   const hash = hashOf(guest.user)

@@ -75,7 +75,11 @@ export function relayAlbumsOf({ secret, cluster, relays }: Invite): readonly Rel
 export const albumsOf = (invite: Invite): readonly Album[] =>
   relayAlbumsOf(invite).map(({ album }) => album)
 
-export async function eraseAlbumAt(link: Invite, relay: string, signal: AbortSignal): Promise<void> {
+export async function eraseAlbumAt(
+  link: Invite,
+  relay: string,
+  signal: AbortSignal
+): Promise<void> {
   for (const album of albumsOf({ ...link, relays: [relay] }))
     await eraseAlbum(album, Date.now(), signal).catch((error: unknown) => {
       if (!keepsNoFiles(error)) throw error

@@ -130,4 +130,3 @@ function effectOfReplacing({ isOwner, invite }: Group): LinkReplacement['effect'
   if (isOwner) return 'members follow'
   return invite.roster === undefined ? 'cuts off' : 'splits off'
 }
-

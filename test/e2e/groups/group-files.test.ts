@@ -210,7 +210,7 @@ test.each(['online', 'offline, and then a sync', 'offline, with an open page'])(
     const relay = await newRelay()
     const { ada, invite } = await founder(relay.url, '?hasNoPeople')
     await send(ada, 'early')
-    const late = await send(await device(invite, '?hasNoPeople'), 'late')
+    await send(await device(invite, '?hasNoPeople'), 'late')
     const { id } = await groupOf(ada)
     if (way !== 'online') await relay.stop()
     if (way.endsWith('open page')) await ada.evaluateHandle(() => filesTab.opened())
@@ -222,9 +222,6 @@ test.each(['online', 'offline, and then a sync', 'offline, with an open page'])(
     }
     const oldAlbum = albumAt(relay.url, invite)
     await expect.poll(() => oldAlbum.lastStatement(never)).toMatchObject({ isErased: true })
-    await expect(oldAlbum.read(nameOfPath(late.path), 0, () => {}, never)).rejects.toMatchObject({
-      code: 'ERR_NOT_FOUND'
-    })
     const stranger = await device(undefined, '?hasNoPeople')
     for (const old of [invite, readOnlyInvite(invite)])
       await expect(

@@ -112,6 +112,22 @@ export const roleBugs: readonly PlantedBug[] = [
   },
   // The link changes while an invitation is open, or just claimed.
   {
+    name: 'guest-expires-by-her-own-clock',
+    breaks: 'a phone whose date is set back uses an expired invitation',
+    file: 'groups/people/invitations/invitation-claim.ts',
+    find: 'register.nowMs >=',
+    replace: 'host.environment.wallMs() >=',
+    foundBy: invitations
+  },
+  {
+    name: 'owner-expires-by-her-own-clock',
+    breaks: 'an owner whose date is ahead ends a valid invitation',
+    file: 'groups/people/invitations/invitation-sync.ts',
+    find: 'register.nowMs >=',
+    replace: 'host.environment.wallMs() >=',
+    foundBy: invitations
+  },
+  {
     name: 'invitation-offers-the-old-link',
     breaks: 'a guest who comes after a change of the link waits for an owner',
     file: 'groups/people/invitations/invitation-sync.ts',

@@ -44,6 +44,14 @@ const bugs: readonly PlantedBug[] = [
     check: 'NO-ADMIN'
   },
   {
+    name: 'removal-leaves-the-invitation',
+    breaks: 'a removed member comes back with a second account',
+    file: 'app/members/team-state.ts',
+    find: 'invitation => !ending.has(invitation)',
+    replace: '() => true',
+    foundBy: 'nodejs/app/teams/arrivals.test.ts'
+  },
+  {
     name: 'writer-gets-no-grant',
     breaks: 'a page draws a button that is refused',
     file: 'app/members/grants.ts',

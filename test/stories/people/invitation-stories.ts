@@ -84,9 +84,10 @@ async function maybeLinkReplacement(
   }
 }
 
-/** The wall time. In this run all devices have the same. */
-function nowMs({ model }: RolesStage): number {
-  return model.people[0]?.devices[0]?.clock.wallMs() ?? 0
+/** The true time, which the relays have. */
+export function nowMs({ model }: RolesStage): number {
+  const clock = model.people[0]?.devices[0]?.clock
+  return clock === undefined ? 0 : clock.wallMs() - clock.wallSkewMs
 }
 
 function usableInvitations(stage: RolesStage): readonly Invitation[] {
@@ -110,13 +111,19 @@ async function accepts({ person }: PersonDevice, { link }: Invitation): Promise<
  * A newcomer opens an invitation, which may be many days old. She may open it in two browsers at
  * once, and may link a second device afterwards.
  */
-export async function welcomeGuest(stage: RolesStage): Promise<void> {
+export async function welcomeGuest(
+  stage: RolesStage,
+  given?: Invitation,
+  skewMs = 0
+): Promise<void> {
   const { world } = stage
-  const usable = usableInvitations(stage)
+  const usable = given ? [given] : usableInvitations(stage)
   const invitation = usable.length > 0 ? stage.pick(usable) : await invite(stage)
   const browsers = Array.from({ length: stage.pick([1, 1, 2]) }, () => world.newDevice())
   const guest: Person = { name: invitation.name, ids: [''], devices: [] }
+  for (const { clock } of browsers) clock.wallSkewMs = skewMs
   const device = await claim(stage, guest, invitation, browsers)
+  for (const { clock } of browsers) clock.wallSkewMs = 0
   if (device === undefined) return
   guest.devices = stage.oneIn(3) ? [device, await world.link(device)] : [device]
 }
@@ -294,10 +301,15 @@ export async function tryOldInvitations(stage: RolesStage): Promise<void> {
   for (const invitation of invalid) await tryInvitation(stage, invitation)
 }
 
-async function tryInvitation(stage: RolesStage, invitation: Invitation): Promise<void> {
+export async function tryInvitation(
+  stage: RolesStage,
+  invitation: Invitation,
+  skewMs = 0
+): Promise<void> {
   const { world, model } = stage
   const name = `a stranger with the invitation of ${invitation.name}`
   const device = world.newDevice()
+  device.clock.wallSkewMs = skewMs
   stage.record('tried a worthless invitation', { name })
   if (!(await world.settled(accepts(device, invitation)))) return
   // Accepting may succeed: if Ada has stepped down, her invitation stays at the relays until an owner

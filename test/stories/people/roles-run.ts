@@ -32,6 +32,7 @@ import {
   stopWriter
 } from './change-stories.ts'
 import { changeInFormatOne } from './earlier-groups.ts'
+import { inviteWithWrongClocks } from './clock-stories.ts'
 import {
   claimAndRestore,
   invite,
@@ -67,6 +68,7 @@ const stories: readonly Story[] = [
   forkRoster,
   invite,
   invite,
+  inviteWithWrongClocks,
   welcomeGuest,
   withdraw,
   claimAndRestore,

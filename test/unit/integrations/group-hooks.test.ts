@@ -7,7 +7,10 @@ import { createInvite } from '../../../src/platforms/invite.ts'
 import { inviteLink } from '../../../src/store/engine/invite/invite.ts'
 import { deviceLinkOf } from '../../../src/groups/people/keyrings/device-link.ts'
 import { readOnlyInvite } from '../../../src/store/peer/read-only-invite.ts'
-import { invitationLinkOf, readInvitationLink } from '../../../src/groups/people/invitations/invitation-link.ts'
+import {
+  invitationLinkOf,
+  readInvitationLink
+} from '../../../src/groups/people/invitations/invitation-link.ts'
 import { keyPairOf } from '../../../src/groups/people/keys/person-key.ts'
 
 type Facts = Partial<

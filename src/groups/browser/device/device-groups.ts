@@ -269,7 +269,10 @@ export class DeviceGroups implements InnerGroups {
       if (peer.cluster !== record.invite.cluster) throw replacedError()
       const problem = await this.#peers.endLinks(record, peer)
       if (problem !== undefined && !isForced)
-        throw new StoreError('ERR_UNSENT_WRITES', `Nothing was deleted. ${problem} Try again, or pass force: true.`)
+        throw new StoreError(
+          'ERR_UNSENT_WRITES',
+          `Nothing was deleted. ${problem} Try again, or pass force: true.`
+        )
       await forgetData(peer, this.#records, record, this.#features, isForced)
       await deleteStrayDatabases(this.#records, record)
       await this.#people?.markForgotten(id)

@@ -159,13 +159,18 @@ export class GroupPeers {
   /** Ends the group's replaced links. Resolves to a sentence for the user if one is still open. */
   async endLinks({ id, endingLinks }: GroupRecord, peer: Peer): Promise<string | undefined> {
     if (endingLinks === undefined) return undefined
-    return import('./ending-links.ts').then(({ endLinks }) => endLinks(this.#endingOf(id, peer)), reasonOf)
+    return import('./ending-links.ts').then(
+      ({ endLinks }) => endLinks(this.#endingOf(id, peer)),
+      reasonOf
+    )
   }
 
   #keepEndingLinks({ record, peer, isForOneCall }: OpenGroup): void {
     if (record.endingLinks === undefined || isForOneCall) return
     const warn = (reason: unknown): void =>
-      (this.#options.logger ?? consoleLogger).warn('an old link has not ended yet', { reason: reasonOf(reason) })
+      (this.#options.logger ?? consoleLogger).warn('an old link has not ended yet', {
+        reason: reasonOf(reason)
+      })
     import('./ending-links.ts')
       .then(({ keepEndingLinks }) => keepEndingLinks(this.#endingOf(record.id, peer), warn))
       .catch(warn)

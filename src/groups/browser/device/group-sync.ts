@@ -121,7 +121,9 @@ export class GroupSync {
       const featureProblems = await Promise.all(
         this.#features.map(feature => feature.flush(peer, signal))
       )
-      return problemOf(peer) ?? linkProblem ?? featureProblems.find(problem => problem !== undefined)
+      return (
+        problemOf(peer) ?? linkProblem ?? featureProblems.find(problem => problem !== undefined)
+      )
     })
   }
 

@@ -20,6 +20,7 @@ import { isKey, type KeyPair, type Randomness } from '../keys/person-key.ts'
 import type { InvitationEntry, Roster } from './roster.ts'
 
 export const openInvitationsMax = 100
+export const invitationMsMax: number = 90 * 86_400_000
 
 /**
  * An invitation with its fields decrypted, as an owner sees it. It does not include the link that

@@ -82,7 +82,7 @@ export async function acceptInvitation(
     if (standing.kind === 'present' && isForAnother(standing.group, guest.id, terms))
       return standing.group.id
     if (standing.kind === 'outdated') throw notReadyError()
-    if (host.environment.wallMs() >= terms.expiresAtMs) throw endedError('expired')
+    if (register.nowMs >= terms.expiresAtMs) throw endedError('expired')
     // A person who is in the group claims with her present key, and anybody else with a new one.
     const key = standing.kind === 'present' ? ownKeyIn(standing.group) : undefined
     // Anybody who has the group's link can make an offer. Eve could offer Ben that link with

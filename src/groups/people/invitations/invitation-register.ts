@@ -21,6 +21,7 @@ import { ed25519 } from '@noble/curves/ed25519.js'
 import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { hmacSha256 } from '../../../dynamo/core/bytes/hmac.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
+import type { MailboxPort } from '../../../dynamo/ports/mailbox.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Role } from '../../api/people.ts'
 import { checkedInvite } from '../../../store/engine/invite/invite.ts'
@@ -112,7 +113,7 @@ export function secretsOf(secret: string): { readonly guest: KeyPair; readonly a
 export class InvitationRegister {
   readonly #host: PeopleHost
   readonly #register: Register<InvitationState>
-  readonly #listing: () => Promise<readonly string[]>
+  readonly #port: MailboxPort
 
   /** An invitation has one relay, because two relays could each give it to another device. */
   constructor(host: PeopleHost, { access, relay }: InvitationAddress) {
@@ -125,7 +126,22 @@ export class InvitationRegister {
     const port = host.mailbox(host.relays?.includes(relay) ? relay : firstOfApp, id)
     this.#host = host
     this.#register = new Register(port, keys, text => parsed(text, isState), host.isSigned)
-    this.#listing = () => listingAt(port)
+    this.#port = port
+  }
+
+  /**
+   * The time by the relay's clock, as of its last answer. An invitation expires by that clock,
+   * since a phone's date may be wrong, or set back on purpose. Only behind a proxy that hides the
+   * relay's date does the device's own clock count.
+   */
+  get nowMs(): number {
+    return this.#port.relayWallMs() || Math.floor(this.#host.environment.wallMs())
+  }
+
+  /** Asks the relay for `nowMs`. */
+  async fetchNowMs(): Promise<number> {
+    await listingAt(this.#port)
+    return this.nowMs
   }
 
   /** Rejects with `ERR_STORE_VERSION` if the register has a document of an unknown shape. */
@@ -140,7 +156,7 @@ export class InvitationRegister {
   readLeniently(): Promise<Reading<InvitationState>> {
     return this.read().catch(async (error: unknown) => {
       if (!isStoreError(error) || error.code !== 'ERR_STORE_VERSION') throw error
-      return { names: await this.#listing(), isSeen: false }
+      return { names: await listingAt(this.#port), isSeen: false }
     })
   }
 

@@ -25,6 +25,7 @@ import type { Directory } from '../cards/directory.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import {
   invitationEntriesIn,
+  invitationMsMax,
   isOpen,
   openInvitationsMax,
   ownedInvitations,
@@ -92,11 +93,11 @@ export async function syncRegister(
   // Callers sync all invitations at once, and deriving keys is slow. So the page gets a turn first.
   await pause(host.environment, 0)
   const register = new InvitationRegister(host, invitation)
-  const hasExpired = host.environment.wallMs() >= invitation.expiresAtMs
-  const ending = invitation.ending ?? wanted ?? (hasExpired ? 'expired' : undefined)
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const reading = await register.readLeniently()
     const { document: found } = reading
+    const hasExpired = register.nowMs >= invitation.expiresAtMs
+    const ending = invitation.ending ?? wanted ?? (hasExpired ? 'expired' : undefined)
     const guest = claimantOf(found, invitation)
     // A claim stays in the register, since a page that has crashed must find its claim again.
     if (guest !== undefined)
@@ -127,14 +128,38 @@ export async function syncInvitations(
   which: 'all' | 'open'
 ): Promise<void> {
   const group = await groupWithId(host, id)
-  const nowMs = host.environment.wallMs()
-  const isDue = (each: OwnedInvitation): boolean =>
-    isOpen(each) || (which === 'all' && nowMs < each.expiresAtMs)
-  const due = invitationsOf(group).filter(isDue)
+  const all = invitationsOf(group)
+  const ended =
+    which === 'all'
+      ? await unexpired(
+          host,
+          all.filter(each => !isOpen(each))
+        )
+      : []
+  const due = [...all.filter(isOpen), ...ended]
   const results = await Promise.allSettled(due.map(each => syncRegister(host, group, each)))
   const outcomes = results.flatMap(result => (result.status === 'fulfilled' ? result.value : []))
   await recordOutcomes(host, group, outcomes)
   for (const result of results) if (result.status === 'rejected') throw result.reason
+}
+
+/**
+ * Returns the invitations whose time is not over at their relay. One whose relay does not answer
+ * is kept for the longest time that an invitation can have.
+ */
+async function unexpired(
+  host: PeopleHost,
+  invitations: readonly OwnedInvitation[]
+): Promise<readonly OwnedInvitation[]> {
+  const oneAtEachRelay = new Map(invitations.map(each => [each.relay, each]))
+  const timeAt = async ([relay, each]: [string, OwnedInvitation]): Promise<[string, number]> => [
+    relay,
+    await new InvitationRegister(host, each)
+      .fetchNowMs()
+      .catch(() => host.environment.wallMs() - invitationMsMax)
+  ]
+  const nowMsAt = new Map(await Promise.all([...oneAtEachRelay].map(timeAt)))
+  return invitations.filter(({ relay, expiresAtMs }) => (nowMsAt.get(relay) ?? 0) < expiresAtMs)
 }
 
 /** Records the outcomes by an *amendment*, which adds to the roster and keeps the link. */
@@ -194,16 +219,18 @@ export async function withInvitations(plan: Plan, context: LinkChange): Promise<
   const outcomes = await Promise.all(
     all.filter(isOpen).map(each => outcomeFor(each, plan, context))
   )
-  const nowMs = host.environment.wallMs()
-  const carried = all
-    .map(each => {
-      const outcome = outcomes.find(({ invitation }) => invitation === each)
-      return outcome?.ending === undefined ? each : { ...each, ending: outcome.ending }
-    })
-    .filter(each => isOpen(each) || nowMs < each.expiresAtMs)
+  const carried = all.map(each => {
+    const outcome = outcomes.find(({ invitation }) => invitation === each)
+    return outcome?.ending === undefined ? each : { ...each, ending: outcome.ending }
+  })
   // An ended invitation stays listed until it would have expired. If a relay is restored from a
   // backup with its offer, an owner then knows to end it again.
-  const tombstones = carried.filter(each => !isOpen(each)).slice(-openInvitationsMax)
+  const tombstones = (
+    await unexpired(
+      host,
+      carried.filter(each => !isOpen(each))
+    )
+  ).slice(-openInvitationsMax)
   const guests = outcomes.flatMap(outcome => guestOf(outcome) ?? [])
   return {
     ...plan,

@@ -19,11 +19,12 @@ import { invitationLinkOf } from './invitation-link.ts'
 import {
   invitationEntriesIn,
   entryOf,
+  invitationMsMax,
   isOpen,
   openInvitationsMax,
   type OwnedInvitation
 } from '../formats/invitation-list.ts'
-import { secretsOf } from './invitation-register.ts'
+import { InvitationRegister, secretsOf } from './invitation-register.ts'
 import { invitationsOf, recordOutcomes, syncInvitations, syncRegister } from './invitation-sync.ts'
 import {
   groupWithId,
@@ -36,7 +37,7 @@ import { amendRoster, checkRoster } from '../rosters/roster-sync.ts'
 import { invitationEntriesMax, isRole, nameLengthMax } from '../formats/roster.ts'
 
 const dayMs = 86_400_000
-const lifetimeMs = { default: 14 * dayMs, max: 90 * dayMs } as const
+const lifetimeMs = { default: 14 * dayMs, max: invitationMsMax } as const
 /**
  * A guest often opens an invitation soon after it was made, while the owner's page is still open.
  * So the interval between polls starts short, and grows as a share of the invitation's age.
@@ -114,7 +115,7 @@ export async function invite(
   // register. `token` does not derive from the link. The guest finds it inside the offer, and needs
   // it to claim the invitation, so a link that was used is not enough for another claim.
   const { guest, access } = secretsOf(secret)
-  const expiresAtMs = Math.floor(environment.wallMs()) + options.expiresInMs
+  let expiresAtMs = 0
   let relay = ''
   await amendRoster(host, id, async (group, roster, ownersKey) => {
     if (needsNewLink(group, options.role)) throw newLinkError()
@@ -126,7 +127,8 @@ export async function invite(
     const inviter = ownIdIn(group)
     assert(inviter !== undefined, 'an owner has no key')
     relay = (host.relays ?? group.invite.relays)[0] ?? ''
-    const { name, role } = options
+    const { name, role, expiresInMs } = options
+    expiresAtMs = (await new InvitationRegister(host, { access, relay }).fetchNowMs()) + expiresInMs
     const invitation = { id: guest.id, name, role, expiresAtMs, inviter, relay, access, token }
     await syncRegister(host, group, invitation)
     return { people: [], invitations: [entryOf(invitation, group.invite, ownersKey, environment)] }

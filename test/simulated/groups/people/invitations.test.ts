@@ -207,6 +207,37 @@ test("an invitation expires, and an owner's visit takes the link out of its regi
   expect(document).toEqual({ format: 1, state: 'expired' })
 })
 
+test.each([-100, 100])('a date that is off by %i days moves no expiry', async days => {
+  const { world, ada, invite, accept } = await inviting()
+  const wrongPhone = () => {
+    const phone = world.newDevice()
+    phone.clock.wallSkewMs = days * dayMs
+    return phone
+  }
+  ada.clock.wallSkewMs = days * dayMs
+  const [first, second] = [await invite('Dee'), await invite('Eve')]
+  await world.closeAll(13 * dayMs)
+  ada.clock.wallSkewMs = 2 * days * dayMs
+  await world.visit(ada)
+  expect(await world.visit(await accept(first, wrongPhone()))).toContain('tea')
+  await world.closeAll(2 * dayMs)
+  await expect(accept(second, wrongPhone())).rejects.toMatchObject(ended('expired'))
+  await world.visit(ada)
+  expect(await invitedAt(ada)).toEqual([])
+})
+
+test('an owner whose date is ahead withdraws again what a restored relay has reopened', async () => {
+  const { world, relay, ada, invite, accept, withdraw, replaceLink } = await inviting()
+  const invitation = await invite('Dee')
+  await withdraw(invitation)
+  ada.clock.wallSkewMs = 100 * dayMs
+  await replaceLink()
+  await world.closeAll(1000)
+  relay.restart(new Map())
+  await world.visit(ada)
+  await expect(accept(invitation)).rejects.toMatchObject(ended('withdrawn'))
+})
+
 test("a removed owner's invitations end, and she can claim no other", async () => {
   const { world, ada, ben, invite, accept, remove } = await inviting()
   await world.settled(ada.person.setRole(ada.group.id, idOf(ben), 'owner'))
