@@ -124,6 +124,11 @@ test('flags and a configuration file name relays and full replication without a 
 
 test.each([
   ['a link that is cut short', ['--invite-file', saved('cut', link.slice(0, -3))], /cut short/],
+  [
+    'an invitation',
+    ['--invite-file', saved('guest', 'https://a.example/#invitation=ab')],
+    /one person/
+  ],
   ['a file with only the secret', ['--invite-file', saved('bare', invite.secret)], /has no invite/],
   ['a link beside --cluster', ['--invite-file', linkFile, '--cluster', 'shop'], /Both --cluster/],
   ['a link in place of its file', ['--invite-file', link], /takes a file's name/],
