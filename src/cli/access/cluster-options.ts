@@ -2,7 +2,6 @@
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Invite } from '../../store/api/invite.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
-import { inviteError, isInvitationLink } from '../../store/engine/invite/link-fields.ts'
 import { usageError } from '../shell/invocation/arguments.ts'
 import type { Invocation } from '../shell/invocation/command.ts'
 import type { Terminal } from '../shell/terminal/terminal.ts'
@@ -96,17 +95,20 @@ async function givenInvite(invocation: Invocation, terminal: Terminal): Promise<
 
 async function inviteIn(text: string, source: string): Promise<Invite> {
   const { readInvite } = await import('../../store/engine/invite/invite.ts')
-  // Comment lines are dropped. A comment has a space after its `#`, and a link's fragment has none.
-  const link = text.replace(/^#[ \t].*/gm, '')
   let invite: Invite | undefined
   try {
-    if (isInvitationLink(link))
-      throw inviteError("is an invitation for one person. A command takes the group's own link.")
-    invite = readInvite(link)
+    // Comment lines are dropped. A comment has a space after its `#`, and a link's fragment has
+    // none.
+    invite = readInvite(text.replace(/^#[ \t].*/gm, ''))
   } catch (error) {
     throw isStoreError(error) ? new StoreError(error.code, `${source}: ${error.message}`) : error
   }
   if (invite !== undefined) return invite
+  if (text.includes('#invitation='))
+    throw new StoreError(
+      'ERR_INVITE',
+      `${source} has an invitation for one person. A command takes the group's own link.`
+    )
   throw new StoreError(
     'ERR_INVITE',
     `${source} has no invite. It takes the whole link, with the part after "#". In a shell, put the link in quotes.`

@@ -7,7 +7,6 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Group, Groups, GroupsWithPeople } from '../../groups/api/groups.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { inviteLink } from '../../store/engine/invite/invite.ts'
-import { isCutBeforeChecksum } from '../../store/engine/invite/link-fields.ts'
 import { readOnlyInvite } from '../../store/peer/read-only-invite.ts'
 import { useGroup } from './live-hooks.ts'
 import { onPageEvents } from './page-events.ts'
@@ -113,8 +112,7 @@ async function openUntilDone(groups: Groups, link: string, ask: Ask): Promise<Gr
   const kind = linkKindOf(link)
   // An invitation works once, so a messenger's preview or its built-in browser must not use it up.
   // A device link gives its maker all of the user's groups, so she must confirm that it is hers.
-  // An invitation that ends before its checksum can only fail, so it gets its error at once.
-  const needsConsent = kind === 'device' || (kind === 'invitation' && !isCutBeforeChecksum(link))
+  const needsConsent = kind === 'device' || kind === 'invitation'
   if (needsConsent && !(await ask({ question: kind }))) return undefined
   const confirmReplacement = (replaced: Group): Promise<boolean> =>
     ask({ question: 'replacement', replaced })

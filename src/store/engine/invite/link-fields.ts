@@ -32,10 +32,6 @@ export function isInvitationLink(link: string | URL): boolean {
   return hasSecret && fields.has('relay') && !fields.has('secret')
 }
 
-export function isCutBeforeChecksum(link: string | URL): boolean {
-  return (fieldsOf(apartFromRoute(fragmentOf(link))).get('check') ?? '').length < 8
-}
-
 /** The fragment of a link, without `#`. A text that is no URL is taken as a fragment. */
 export function fragmentOf(link: string | URL): string {
   const text = linkText(link)
