@@ -148,6 +148,8 @@ export interface UnsentEdit {
   readonly text: string | undefined
   /** When the edit was made, by its writer's clock: milliseconds since 1970. */
   readonly wallTimeMs: number
+  /** False for somebody else's edit that the device has received, and that the group lacks. */
+  readonly isOwn: boolean
   /** True if the device has sent the edit, perhaps too late, or cannot tell. `readEdits` can tell. */
   readonly mayHaveArrived: boolean
   /** In `readEdits`: the group's values that the edit would replace. Any other value stays. */
@@ -312,10 +314,9 @@ export interface People {
    * The edits of this device that the group never got, because the user was removed or has become a
    * viewer. They stay listed after a new invitation. It works offline.
    *
-   * The edits from her last visit before the removal are listed even if her device has sent them,
-   * because it cannot know whether the owner had fetched them in time. They have `mayHaveArrived`.
-   * An owner who has used `force` may have given up older edits too. Those are listed only after a
-   * new invitation.
+   * A removed person cannot read the group's data. So an edit that she has sent is listed with
+   * `mayHaveArrived`, unless the owner had it or a later one. A device that can read the group again
+   * lists exactly what the group lacks, also of other people's edits.
    *
    * @example const { edits, file } = await groups.people.unsentEdits(group.id)
    */

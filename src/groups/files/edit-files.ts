@@ -28,6 +28,17 @@ export function referenceTest(
   return (name, isUnsent) => names.has(name) || (hasOpaqueValue && isUnsent)
 }
 
+/** Resolves to a test of whether a value may refer to a file that only this device has. */
+export async function unsentFileTest(device: Device): Promise<(value: Uint8Array) => boolean> {
+  const unsent = (await device.rows()).filter(({ kind, isSent }) => kind === undefined && !isSent)
+  const names = unsent.map(({ path }) => nameOfPath(path))
+  return value => {
+    if (names.length === 0) return false
+    const isReferredTo = referenceTest([value])
+    return names.some(name => isReferredTo(name, true))
+  }
+}
+
 /**
  * Yields the files on this device that the values may refer to, each with its name at a relay. Rows
  * with a `kind` are left out: parts of unfinished downloads, and queued copies and deletes.

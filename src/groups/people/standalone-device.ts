@@ -103,7 +103,7 @@ export class StandaloneDevice {
   async #retireStorage(group: KnownGroup, old: LeftStorage, peer: Peer): Promise<void> {
     const platform = this.#platform
     if (old.setAsideLinks)
-      await setStorageAside(this.host, group.id, old, (link, storageLink, more) => {
+      await setStorageAside(this.host, group.id, peer, old, (link, storageLink, more) => {
         const { storage } = platform.optionsOf(storageLink)
         return platform.createPeer({ ...platform.optionsOf(link), storage, ...more })
       })

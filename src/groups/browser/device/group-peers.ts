@@ -288,7 +288,7 @@ export class GroupPeers {
         if (old.setAsideLinks) {
           // Only the option `people` can set edits aside. Without it, the storage stays as it is.
           if (this.#people === undefined) continue
-          await this.#people.setAside(record.id, old, (link, storage, more) =>
+          await this.#people.setAside(record.id, peer, old, (link, storage, more) =>
             this.#createPeer({ ...this.#optionsOf(pending, link, storage), ...more })
           )
           // Only the feature `files` has `ofEdits`. It sets aside the photos of those edits.

@@ -43,6 +43,7 @@ export interface FilesOfEdits {
   /** Keeps the files of the record's set-aside edits, and deletes the others of the storage `old`. */
   setAside(record: GroupRecord, old: Invite): Promise<void>
   read(record: GroupRecord, values: readonly Uint8Array[]): Promise<ReadonlyMap<string, Blob>>
+  readonly unsentFileTest: NonNullable<PeopleHost['unsentFileTest']>
   /** Queues those of `files` for upload that the values refer to. */
   add(peer: Peer, files: ReadonlyMap<string, Blob>, values: readonly Uint8Array[]): Promise<void>
   /** Deletes the files that were set aside. */
@@ -90,9 +91,10 @@ export interface PeopleHooks {
    * then only make a new link, and send it to the others herself.
    */
   replaceLink(id: string): Promise<boolean>
-  /** Stores the unsent edits of the storage `old` in the group's record, and deletes that storage. */
+  /** Stores what `peer` lacks of the storage `old` in the group's record, and deletes `old`. */
   setAside(
     id: string,
+    peer: Peer,
     old: LeftStorage,
     open: (link: Invite, storage: Invite, more: Partial<PeerOptions>) => Promise<Peer>
   ): Promise<void>

@@ -37,7 +37,7 @@ import type { FilesOfEdits } from '../device/people-hooks.ts'
 import { untilSettled } from '../device/settled-peer.ts'
 import { hasSameLink, type GroupRecord } from '../device/group-records.ts'
 import { fromBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
-import { filesOfValues, referenceTest } from '../../files/edit-files.ts'
+import { filesOfValues, referenceTest, unsentFileTest } from '../../files/edit-files.ts'
 import { consoleLogger } from '../../../store/support/console-logger.ts'
 
 type Settings = Pick<GroupFilesOptions, 'needed'> & {
@@ -139,6 +139,7 @@ class BrowserFiles implements FeatureHooks {
         })
       return files
     },
+    unsentFileTest: storage => this.#withDevice(storage, unsentFileTest),
     add: async (peer, files, values) => {
       const isReferredTo = referenceTest(values)
       // A file is added if one of the values refers to it. An encrypted value cannot be searched,

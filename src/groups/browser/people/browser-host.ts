@@ -20,7 +20,7 @@ import { consoleLogger } from '../../../store/support/console-logger.ts'
 
 /** `changed` is called after each write that changes the person or a group's record. */
 export function browserHost(
-  { options, records, list, during }: PeopleDependencies,
+  { options, records, list, during, files }: PeopleDependencies,
   changed: () => void
 ): PeopleHost {
   return {
@@ -45,6 +45,7 @@ export function browserHost(
     mailbox: (relay, id) => httpMailbox(relay, id, systemClock()),
     isSigned,
     during,
+    unsentFileTest: async storage => (await files()?.unsentFileTest(storage)) ?? (() => false),
     warn: (message, error) =>
       (options.logger ?? consoleLogger).warn(message, { reason: reasonOf(error) })
   }

@@ -176,8 +176,8 @@ class BrowserPeople implements PeopleHooks {
     return true
   }
 
-  readonly setAside: PeopleHooks['setAside'] = (id, old, open) =>
-    setStorageAside(this.host, id, old, open)
+  readonly setAside: PeopleHooks['setAside'] = (id, peer, old, open) =>
+    setStorageAside(this.host, id, peer, old, open)
 
   beforeForget(id: string): Promise<void> {
     return this.#person.beforeForget(id)

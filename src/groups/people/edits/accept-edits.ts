@@ -50,6 +50,8 @@ export interface MissingEdit {
   readonly current: WholeRecord
   /** The group's values and deletes that the edit's writer had seen. */
   readonly replaced: readonly Sibling<Uint8Array>[]
+  /** Is set if the group has got the edit, but not a file that it refers to. */
+  readonly lacksOnlyFile?: true
 }
 
 /** Leaves out the edits that the peer's replica has, has superseded, or has a receipt for. */
@@ -62,10 +64,14 @@ export async function missingEdits(
   const named = edits.map(edit => ({ edit, id: editIdOf(edit) }))
   const places = new Set(named.flatMap(({ edit, id }) => [edit.place, receiptPlaceOf(id)]))
   const entries = await retryIfLeaderCloses(() => replicaEntries(peer, place => places.has(place)))
-  return named.flatMap(({ edit, id }) => {
+  return named.flatMap(({ edit, id }): MissingEdit | readonly MissingEdit[] => {
     const { key, record: current = emptyRecord } = entries.get(edit.place) ?? {}
-    if (entries.has(receiptPlaceOf(id)) || hasWrite(current, edit)) return []
+    if (entries.has(receiptPlaceOf(id))) return []
     const siblings = maximalSiblings(current)
+    if (hasWrite(current, edit)) {
+      const needsFile = edit.hasUnsentFile === true && !siblings.every(isDelete)
+      return needsFile ? { id, edit, current, replaced: [], lacksOnlyFile: true } : []
+    }
     const isDeletedAlready = current !== emptyRecord && siblings.every(isDelete)
     if (edit.value === undefined && isDeletedAlready) return []
     const replaced = siblings.filter(({ request }) => edit.superseded.includes(request))
@@ -116,8 +122,14 @@ export async function withMissingEdits<Result>(
     // PERSON`.
     const cards = await currentEntries(peer, group)
     const devices = new Set(cards.map(({ itemText }) => deviceOf(itemText?.split(' ')[1] ?? '')))
-    if (missing.some(each => isForged(each, devices))) throw badFile('has a forged edit')
-    return use(peer, missing)
+    // Cy's device may have an edit of Ben's that the group lacks, and that looks forged because it
+    // counts his edits. Only Ben can bring that one, and it must not spoil the rest of her file.
+    const forged = new Set(missing.filter(each => isForged(each, devices)))
+    if ([...forged].some(({ edit }) => edit.isOfOthers !== true)) throw badFile('has a forged edit')
+    return use(
+      peer,
+      missing.filter(each => !forged.has(each))
+    )
   })
 }
 
@@ -164,7 +176,7 @@ function versionVectorOf(value: Uint8Array | undefined): ReadonlyMap<string, num
  */
 export async function accept(
   peer: Peer,
-  { id, edit, replaced }: MissingEdit,
+  { id, edit, replaced, lacksOnlyFile }: MissingEdit,
   isMemberDot: (dot: Dot) => boolean
 ): Promise<void> {
   const [key, value] = [bytesOf(edit.key) as Uint8Array, bytesOf(edit.value)]
@@ -185,7 +197,7 @@ export async function accept(
     seen
   )
   const options = { requestId: id, until: 'saved here' } as const
-  if (value !== undefined)
+  if (value !== undefined && !lacksOnlyFile)
     await peer.put(key, context, value, { ...options, expiresAt: edit.expiresAtMs })
   else if (replaced.length > 0) await peer.delete(key, context, options)
   await peer.put([receiptList, id], null, '', options)

@@ -2,15 +2,15 @@
  * Finds and keeps the edits of this device that its group never got.
  *
  * Cy edits offline, and Ada removes her meanwhile. Cy's edits are then only in her peer's storage.
- * Cy can no longer ask the group which of them it has. So this file compares her storage with what
- * her device knows that it has uploaded (`uploaded-entries.ts`), and lists the rest. An owner of
- * the group can then review these edits, and *accept* them into the group (`accept-edits.ts`).
- * Accepting skips the edits that the group has already, so in doubt an edit is listed.
+ * An owner of the group can review these edits, and *accept* them into the group
+ * (`accept-edits.ts`). Accepting skips the edits that the group has already, so in doubt an edit is
+ * listed. While Cy is out, she keeps her storage, and goes by what Ada has told her of the group's
+ * data (`last-writes.ts`).
  *
- * If Cy is invited again or becomes a viewer, her device starts with an empty storage. Before it
- * deletes the old one, it *sets the edits aside*: it copies them into its *group record*
- * (`KnownGroup`), which the device keeps outside the peer's storage. They stay there until the
- * group has them, or she discards them.
+ * If Cy comes back or becomes a viewer, her device starts with an empty storage. Before it deletes
+ * the old one, it *sets the edits aside*: whatever the new storage lacks, whoever has written it, is
+ * copied into the *group record* (`KnownGroup`), which the device keeps outside the peer's storage.
+ * The edits stay there until the group has them, or she discards them.
  */
 import { isAddressList } from '../../../dynamo/core/move-traces.ts'
 import { fromHex, toBase64Url, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
@@ -25,11 +25,11 @@ import type { Invite } from '../../../store/api/invite.ts'
 import type { PeerOptions } from '../../../store/api/options.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { isForgotten } from '../../../store/engine/runtime/stop-reason.ts'
-import { isReadOnly } from '../../../store/peer/derived-invites.ts'
-import type { LeftStorage } from '../../../store/peer/left-links.ts'
+import { storageLinkOf, type LeftStorage } from '../../../store/peer/left-links.ts'
 import { PublicPeer } from '../../../store/peer/peer.ts'
 import { formerLinks } from '../../../store/support/link-change.ts'
 import { startsFrozen } from '../../../store/support/starts-frozen.ts'
+import { until } from '../../../store/support/live.ts'
 import { textOf } from '../../../store/support/text.ts'
 import {
   isDeleteOfUnknownEntry,
@@ -41,9 +41,16 @@ import { isReserved } from '../../../store/support/reserved-keys.ts'
 import { editIdOf, type StoredEdit } from '../formats/edits-file.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { groupWithId, membershipOf } from '../records/membership.ts'
+import type { LastWrite } from '../formats/roster.ts'
+import { isCoveredBy } from './last-writes.ts'
 import { uploadedEntriesIn } from './uploaded-entries.ts'
 import { replicaEntries, retryIfLeaderCloses, type ReplicaEntry } from './replica-entries.ts'
 import { hasUploaded } from '../rosters/link-cleanup.ts'
+
+/** A start waits this long for the group's data before it sets the edits of an old storage aside. */
+const firstSyncMsMax = 10_000
+
+const hasSynced = (peer: Peer): boolean => peer.group().snapshot().firstSync === 'complete'
 
 export const hasSetAsideEdits = ({ setAsideEdits = [] }: KnownGroup): boolean =>
   setAsideEdits.length > 0
@@ -53,10 +60,15 @@ export async function unsentEditsOf(host: PeopleHost, id: string): Promise<reado
   // `during` starts the group's peer. If the edits of an earlier storage have yet to be set aside,
   // that start does it.
   return host.during(id, async peer => {
-    const isRemoved = membershipOf(await groupWithId(host, id)).link.isRemoved === true
+    const group = await groupWithId(host, id)
+    const { isRemoved, lastWrites = [] } = membershipOf(group).link
     if (!isRemoved) await dropArrivedEdits(host, id, peer)
-    const inStorage = isRemoved ? await retryIfLeaderCloses(() => editsIn(peer)) : []
-    return withEdits(await groupWithId(host, id), inStorage).setAsideEdits ?? []
+    const inStorage = isRemoved
+      ? await retryIfLeaderCloses(() => editsIn(host, peer, storageLinkOf(group), lastWrites))
+      : []
+    const edits = withEdits(await groupWithId(host, id), inStorage).setAsideEdits ?? []
+    if (isRemoved || !hasSynced(peer)) return edits
+    return edits.map(edit => ({ ...edit, mayHaveArrived: false }))
   })
 }
 
@@ -87,26 +99,48 @@ export async function dropArrivedEditsWhenSynced(
 
 async function dropArrivedEdits(host: PeopleHost, id: string, peer: Peer): Promise<void> {
   const { setAsideEdits = [] } = await groupWithId(host, id)
+  const arrived = new Set(setAsideEdits.map(editIdOf))
+  for (const { id: editId } of await lackedBy(peer, setAsideEdits)) arrived.delete(editId)
+  if (arrived.size > 0) await updateRecord(host, id, group => withoutEdits(group, arrived))
+}
+
+/** Resolves to those of the edits that would change the group's data, as the peer has it. */
+async function lackedBy(peer: Peer, edits: readonly StoredEdit[]): Promise<readonly MissingEdit[]> {
   // Cy may have created an entry and deleted it again. The group has never had that entry, so no
   // owner is shown the delete, and it would stay on her list for good. It therefore counts as
   // arrived. That rule waits for the first sync, because until then her new replica has no entry at
   // all, and each delete would look like this.
-  const hasSynced = peer.group().snapshot().firstSync === 'complete'
-  const isPointless = (edit: MissingEdit): boolean => hasSynced && isDeleteOfUnknownEntry(edit)
-  const arrived = new Set(setAsideEdits.map(editIdOf))
-  for (const missing of await missingEdits(peer, setAsideEdits))
-    if (!isPointless(missing)) arrived.delete(missing.id)
-  if (arrived.size > 0) await updateRecord(host, id, group => withoutEdits(group, arrived))
+  const isWhole = hasSynced(peer)
+  const missing = await missingEdits(peer, edits)
+  return missing.filter(edit => !(isWhole && isDeleteOfUnknownEntry(edit)))
+}
+
+/**
+ * Waits a little for the group's data. That only saves work: without the data, all of the old
+ * storage is copied into the record, and is dropped from there after the first sync.
+ */
+async function awaitFirstSync({ environment }: PeopleHost, peer: Peer): Promise<void> {
+  const givenUp = new AbortController()
+  const cancel = environment.schedule(firstSyncMsMax, () => givenUp.abort())
+  await until(
+    peer.group(),
+    ({ firstSync, mailbox }) =>
+      firstSync === 'complete' || mailbox === 'away' || mailbox === 'erased',
+    givenUp.signal
+  )
+  cancel()
 }
 
 /**
  * Sets the edits of an old storage aside. It freezes the storage against further writes, copies its
- * unsent edits into the group record, and only then deletes the storage. After a crash the steps
- * are repeated, and add no edit twice. `open` starts a peer on that storage.
+ * edits into the group record if `peer`, which runs under the new link, lacks them, and only then
+ * deletes the storage. After a crash the steps are repeated, and add no edit twice. `open` starts a
+ * peer on the old storage.
  */
 export async function setStorageAside(
   host: PeopleHost,
   id: string,
+  peer: Peer,
   { setAsideLinks: links = [], ...storage }: LeftStorage,
   open: (link: Invite, storage: Invite, more: Partial<PeerOptions>) => Promise<Peer>
 ): Promise<void> {
@@ -118,19 +152,12 @@ export async function setStorageAside(
   // run on it, newest first, and it is opened under the newest.
   const old = await open(links[0] ?? storage, storage, options as Partial<PeerOptions>)
   try {
-    // The group's current invite tells why the storage is set aside. If it is read-only, Cy is a
-    // viewer, and the edits that she has uploaded well before the link changed count as being in
-    // the group.
-    //
-    // Otherwise Cy is back after a removal, and an upload proves nothing. Ada may have changed the
-    // link with `force`, which skips reading the mailbox that Cy uploaded to. Or a thief who has
-    // Cy's other device may have moved this device to a link of his own, so that her uploads never
-    // went to the group. So all her edits are kept until she sees them in the group.
-    const trustsUploads = isReadOnly((await groupWithId(host, id)).invite)
-    const edits = await retryIfLeaderCloses(async () => {
+    const stored = await retryIfLeaderCloses(async () => {
       await PublicPeer.internalsOf(old).engineLink.call('freeze', {})
-      return editsIn(old, trustsUploads)
+      return editsIn(host, old, storage)
     })
+    await awaitFirstSync(host, peer)
+    const edits = (await lackedBy(peer, stored)).map(({ edit }) => edit)
     await updateRecord(host, id, group => withEdits(group, edits))
     await old.forget({ force: true, timeoutMs: 0 })
   } catch (error) {
@@ -148,29 +175,42 @@ export async function setStorageAside(
 const isAddress = (key: Uint8Array): boolean => isAddressList(toMapKey(partsOf(key)?.[0] ?? key))
 
 /**
- * Lists this device's current values and deletes, except those that are sure to have reached the
- * group. Without `trustsUploads`, it lists all of them.
- *
- * An entry is named by its `place`, the hash of its key, because a delete that was reaped has no
- * key any more. For each version of an entry, `uploaded.isSettled` has one of three answers:
- * - `true`: it was uploaded well before the link changed, so the group has it.
- * - `false`: it was uploaded, but perhaps after the owner had last read the old mailbox.
- * - `undefined`: it was never uploaded, as far as the device knows.
+ * Lists the current values and deletes in the peer's storage, which is named after the link
+ * `storage`. With `lastWrites`, it lists only this device's own, and leaves out those that the group
+ * has. An entry is named by its `place`, the hash of its key, because a delete that was reaped has
+ * no key any more.
  */
-async function editsIn(peer: Peer, trustsUploads = true): Promise<readonly StoredEdit[]> {
+async function editsIn(
+  host: PeopleHost,
+  peer: Peer,
+  storage: Invite,
+  lastWrites?: readonly LastWrite[]
+): Promise<readonly StoredEdit[]> {
   const rows = await PublicPeer.internalsOf(peer).engineLink.call('mailboxRows', {})
-  const uploaded = uploadedEntriesIn(trustsUploads ? rows : undefined)
+  const uploaded = uploadedEntriesIn(rows)
   const entries = await replicaEntries(peer)
   const isOwnEdit = await ownEditTest(peer, entries.values())
+  const refersToUnsentFile = await host.unsentFileTest?.(storage)
   return [...entries].flatMap(([place, { key, record }]) => {
-    const own = maximalSiblings(record).filter(isOwnEdit)
-    if (own.length === 0 || (key !== undefined && (isReserved(key) || isAddress(key)))) return []
+    if (key !== undefined && (isReserved(key) || isAddress(key))) return []
     const version = toMapKey(fromHex(place) as Uint8Array) + toMapKey(recordHashBytes(record))
-    const isSettled = uploaded.isSettled.get(version)
-    if (isSettled === true) return []
-    const mayHaveArrived = isSettled === false || !uploaded.isKnown
-    const shared = { place, key: key && toBase64Url(key), mayHaveArrived }
-    return own.map(sibling => ({ ...shared, ...fieldsOf(sibling) }))
+    const isUploaded = uploaded.versions.has(version)
+    return maximalSiblings(record).flatMap(sibling => {
+      const isOwn = isOwnEdit(sibling)
+      const hasUnsentFile = sibling.value !== undefined && refersToUnsentFile?.(sibling.value)
+      if (lastWrites !== undefined) {
+        const hasArrived = isUploaded && isCoveredBy(lastWrites, sibling)
+        if (!isOwn || (hasArrived && !hasUnsentFile)) return []
+      }
+      return {
+        place,
+        key: key && toBase64Url(key),
+        mayHaveArrived: isUploaded || !uploaded.isKnown || !isOwn,
+        ...fieldsOf(sibling),
+        ...(!isOwn && { isOfOthers: true }),
+        ...(hasUnsentFile && { hasUnsentFile })
+      }
+    })
   })
 }
 

@@ -45,6 +45,10 @@ export interface StoredEdit {
   readonly expiresAtMs?: number | undefined
   /** True if the device cannot tell whether the group has got this edit. */
   readonly mayHaveArrived: boolean
+  /** Is set if another device has made the edit. */
+  readonly isOfOthers?: boolean | undefined
+  /** Is set if the value refers to a file that no relay has got. The group may have the value. */
+  readonly hasUnsentFile?: boolean | undefined
 }
 
 interface EditsFile {
@@ -66,6 +70,7 @@ function matching(pattern: RegExp): Check<string> {
 }
 
 const isId = matching(/^[\da-f]{32}$/)
+const isFlag = (value: unknown): value is boolean => typeof value === 'boolean'
 const isBytes = (value: unknown): value is string =>
   typeof value === 'string' && fromBase64Url(value) !== undefined
 
@@ -82,7 +87,9 @@ const isEditsFile = objectOf<EditsFile>({
       superseded: listOf(isId, supersededWritesMax),
       wallTimeMs: isCount,
       expiresAtMs: optional(isCount),
-      mayHaveArrived: (value): value is boolean => typeof value === 'boolean'
+      mayHaveArrived: isFlag,
+      isOfOthers: optional(isFlag),
+      hasUnsentFile: optional(isFlag)
     }),
     editsMax
   )
@@ -144,6 +151,7 @@ export function shownEdit(edit: StoredEdit, replaced: readonly Uint8Array[] = []
     value,
     text: value && textOf(value),
     wallTimeMs: edit.wallTimeMs,
+    isOwn: edit.isOfOthers !== true,
     mayHaveArrived: edit.mayHaveArrived,
     replaces: replaced
   }

@@ -65,6 +65,8 @@ export interface Roster {
   readonly link: string
   /** The ids of the earlier links, newest first. The roster of a group's first link has none. */
   readonly replaces: readonly string[]
+  /** Tells the people who are out which of their edits the group has. */
+  readonly lastWrites?: readonly LastWrite[] | undefined
   /** The id of the owners' key, which signs the next roster. */
   readonly owner: string
   /** The id of the person who has made this roster, and so knows its link and its owners' key. */
@@ -110,6 +112,15 @@ export interface PersonEntry extends Omit<ListedPerson, 'name'> {
   /** The seed of the owners' key, sealed for this person. Only an owner has it. */
   readonly sealedKey?: string | undefined
 }
+
+/** The time of the last write that a roster's maker has of a replica (`../edits/last-writes.ts`). */
+export interface LastWrite {
+  readonly writer: string
+  readonly timeMs: number
+}
+
+/** A roster has at most this many `lastWrites`. */
+export const lastWritesMax = 100
 
 /** How an invitation has ended. */
 export type Ending = 'used' | 'withdrawn' | 'expired'
@@ -183,6 +194,9 @@ export const isRoster: Check<Roster> = objectOf<Roster>({
       ending: optional(isEnding)
     }),
     invitationEntriesMax
+  ),
+  lastWrites: optional(
+    listOf(objectOf<LastWrite>({ writer: textUpTo(16), timeMs: isCount }), lastWritesMax)
   ),
   formerRegisters: optional(
     listOf(objectOf<RegisterAddress>({ signer: isKey, relays: isRelays }), formerRegistersMax)

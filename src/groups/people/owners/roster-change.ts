@@ -16,6 +16,8 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { currentEntries, directoryOf } from '../cards/directory.ts'
+import { lastWritesIn } from '../edits/last-writes.ts'
+import { peopleIn } from '../formats/roster.ts'
 import type { PeopleHost } from '../records/host.ts'
 import { syncInvitations, withInvitations } from '../invitations/invitation-sync.ts'
 import { mayHaveRequests } from '../lockouts/lockout-watch.ts'
@@ -64,9 +66,10 @@ async function prepare(
   isForced: boolean
 ): Promise<Draft | 'outdated' | 'unchanged'> {
   const { group } = check
+  let isWhole = false
   // `during` runs the group's peer for the time of the callback.
   const fetched = host.during(group.id, async peer => {
-    await fetchMailbox(peer, isForced)
+    isWhole = await fetchMailbox(peer, isForced)
     if (!rosterOf(group)?.replaces.length) mustHaveSynced(peer)
     const current = await currentEntries(peer, group)
     // With the option `history`, the owner's page ignores what a card claims without a valid
@@ -97,7 +100,12 @@ async function prepare(
   const decided = await decide(current, context)
   if (decided === undefined) return 'unchanged'
   const plan = await withInvitations(decided, context)
-  return draftOf(group, parent ? [parent] : [], plan, host.environment)
+  const draft = await draftOf(group, parent ? [parent] : [], plan, host.environment)
+  // A mailbox that was not read whole may have an earlier write that this device lacks.
+  if (!isWhole) return draft
+  // A failure must not stop the change. A removed person is then only shown more of her edits.
+  const lastWrites = await host.during(group.id, peer => lastWritesIn(peer, peopleIn(draft.roster))).catch(() => [])
+  return lastWrites.length === 0 ? draft : { ...draft, roster: { ...draft.roster, lastWrites } }
 }
 
 /**
@@ -106,13 +114,14 @@ async function prepare(
  *
  * A mailbox may be unreadable because Ben has a newer app, and his edits would then be lost. Or Cy
  * may have written nonsense there, to prevent her removal. The device cannot tell these cases
- * apart, so it fails, and the owner decides by `force`.
+ * apart, so it fails, and the owner decides by `force`. It then resolves to false.
  */
-async function fetchMailbox(peer: Peer, isForced: boolean): Promise<void> {
+async function fetchMailbox(peer: Peer, isForced: boolean): Promise<boolean> {
   try {
     await peer.refillMailbox()
+    return true
   } catch (cause) {
-    if (isForced) return
+    if (isForced) return false
     throw new StoreError(
       'ERR_MAILBOX',
       'Nothing was changed: a mailbox of the group cannot be read, and may have edits that this device lacks. ' +

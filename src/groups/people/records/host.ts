@@ -58,6 +58,11 @@ export interface PeopleHost {
    * to that peer before `use` is called.
    */
   during<Result>(id: string, use: (peer: Peer) => Promise<Result>): Promise<Result>
+  /**
+   * Resolves to a test of whether a value refers to a file, such as a photo, that no relay has got
+   * from the storage which is named after this link. @default no value does
+   */
+  readonly unsentFileTest?: (storage: Invite) => Promise<(value: Uint8Array) => boolean>
   /** Reports that some background work has failed. A later start repeats that work. */
   warn(message: string, error: unknown): void
 }
@@ -264,6 +269,8 @@ export interface LinkState {
    * visit lists her.
    */
   readonly isAwaited?: boolean
+  /** Beside `isRemoved`, the field of that name in the latest roster that had it. */
+  readonly lastWrites?: Roster['lastWrites']
   /** What this device last wrote into the directory. `cards` holds the cards as JSON. */
   readonly announced?: {
     readonly name: VersionedText

@@ -348,6 +348,7 @@ function follow(
     if (invite === undefined || [cluster, ...former].includes(invite.cluster))
       return withLinkState(latest, {
         isRemoved: true,
+        ...(roster.lastWrites && { lastWrites: roster.lastWrites }),
         ...(invitation && { isAwaited: isOpenIn(roster, invitation.id) })
       })
     const moved = withLinkState(movedTo(renewed, invite), { roster, signer })

@@ -39,12 +39,15 @@ export function UnsentEditsBanner({ group, describe, onSave }: BannerProps): Rea
   const unsent = useUnsentEdits(groups, group, onError)
   const [isDiscarding, setDiscarding] = useState(false)
   if (!unsent) return null
-  const isUnsure = unsent.edits.some(({ mayHaveArrived }) => mayHaveArrived)
+  const own = unsent.edits.filter(({ isOwn }) => isOwn)
+  const isUnsure = own.some(({ mayHaveArrived }) => mayHaveArrived)
   return (
     <div className='banner unsent'>
-      {isUnsure ? words.editsMaybeUnsent : words.editsUnsent} {words.sendEdits}
+      {own.length > 0 && `${isUnsure ? words.editsMaybeUnsent : words.editsUnsent} `}
+      {own.length < unsent.edits.length && `${words.editsOfOthers} `}
+      {words.sendEdits}
       <ul>
-        {described(unsent.edits, describe).map(({ id, text }) => (
+        {described(own, describe).map(({ id, text }) => (
           <li key={id}>{text}</li>
         ))}
       </ul>

@@ -210,6 +210,7 @@ const openingWords = (group: string, groups: string) => ({
 const unsentWords = (group: string) => ({
   editsUnsent: 'Your latest edits reached nobody.',
   editsMaybeUnsent: 'These edits may have reached nobody.',
+  editsOfOthers: `This device has edits of other people that the ${group} may lack.`,
   sendEdits: 'Send them to an owner, who can accept them.',
   saveEdits: 'Save as a file',
   discardEdits: 'Discard…',

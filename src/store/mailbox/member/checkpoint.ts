@@ -31,21 +31,6 @@ export const checkpointRow = rowCodec('the checkpoint of a mailbox', {
 
 export const noCheckpoint: Checkpoint = { names: [], summary: undefined, localDigest: '' }
 
-/**
- * The suffix of a second row beside a checkpoint. That row names the newest *settled* segment,
- * which is one that is taken to have reached the group.
- *
- * An upload alone does not prove that. To remove Cy from a group, Ada downloads the mailbox, and
- * then announces a new link, which has a new mailbox. If Cy uploads a segment between those two
- * steps, the group never gets it. But the two steps are close together. So if Cy's link is still
- * the newest some minutes after a segment was written, Ada's download is assumed to come after that
- * segment, which then counts as settled.
- *
- * `groups/people/edits/uploaded-entries.ts` reads the row, to tell Cy which of her edits the group
- * may lack.
- */
-export const settledSuffix = '-settled'
-
 export function checkpointName(relay: string, mailboxId: string): string {
   return mailboxCheckpointPrefix + listingDigest([relay, mailboxId]).slice(0, 16)
 }

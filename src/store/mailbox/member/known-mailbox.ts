@@ -9,7 +9,7 @@
  * which is every entry that no newer segment replaces. All of this is a cache, and without it the
  * device downloads the mailbox again.
  */
-import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { StorageOperation } from '../../../dynamo/ports/storage.ts'
 import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { firstIntact, intactRows } from '../../engine/disk/intact-rows.ts'
@@ -21,14 +21,10 @@ import {
   checkpointName,
   checkpointRow,
   noCheckpoint,
-  settledSuffix,
   type Checkpoint
 } from './checkpoint.ts'
 import { Contents } from './contents.ts'
 import { decodeManifest, encodeManifest, type Manifest } from './manifest.ts'
-
-/** A segment must be this old before `settle` counts it as having reached the group for sure. */
-const settlingMs = 5 * 60_000
 
 export function storedBytesOf(names: readonly string[]): number {
   return names.reduce((sum, name) => sum + segmentBytesOf(name), 0)
@@ -47,7 +43,6 @@ export class KnownMailbox {
   #checkpoint = noCheckpoint
   #savedCheckpoint: Checkpoint | undefined
   #contents: Contents | undefined
-  #settledName: string | undefined
 
   constructor(run: Pick<Run, 'storage' | 'clock'>, relay: string, mailboxId: string) {
     this.#run = run
@@ -119,32 +114,6 @@ export class KnownMailbox {
   markEqual(localDigest: string): void {
     if (localDigest !== this.#checkpoint.localDigest)
       this.#checkpoint = { ...this.#checkpoint, localDigest }
-  }
-
-  /**
-   * Marks the checkpoint's segments as *settled*, which means that they have reached the group for
-   * sure, if the newest of them is `settlingMs` old.
-   *
-   * That the relay has acknowledged a segment is not enough. To remove Cy, Ada downloads the
-   * mailbox, and then announces a new link, which has a new mailbox. If Cy uploads between those
-   * two steps, the group never gets that edit. Cy's device uses the mark to tell her which of her
-   * edits may be lost (`groups/people/edits/uploaded-entries.ts`).
-   *
-   * Ada's two steps take far less than `settlingMs`. So if a segment is that old and no new link
-   * has been announced, any later removal will download it. Therefore call this only just after the
-   * *roster*, in which the owner announces new links, has shown that this device's link is still
-   * the newest.
-   */
-  settle(): void {
-    const { names, summary } = this.#checkpoint
-    const name = names.at(-1)
-    const ageMs = this.#run.clock.wallMs() - (summary?.wallMs ?? Infinity)
-    if (name === undefined || name === this.#settledName || ageMs < settlingMs) return
-    this.#settledName = name
-    const key = metaKey(this.#rowName + settledSuffix)
-    // A failed write is harmless. A removed person is then warned about more of her edits than
-    // necessary.
-    this.#run.storage.write([{ type: 'put', key, value: fromMapKey(name) }]).catch(() => undefined)
   }
 
   forget(): void {

@@ -58,12 +58,6 @@ export class Rounds {
   async download(): Promise<void> {
     const { known, local, client, signal, run } = this.#exchange
     await known.open()
-    // To remove Cy, Ada downloads the mailbox, and then announces a new link. If Cy uploads between
-    // those two steps, the group never gets that edit, so her device warns her of the edits that
-    // may be lost. `settle` marks the newest known segment as safe from that, if the segment is
-    // older than Ada's two steps can take. Its age proves this only if no new link has been
-    // announced, which an open gate shows.
-    if (run.options.gate?.isOpen.snapshot() === true) known.settle()
     const names = await client.list(known.checkpoint.names)
     while (!local.isReady && !signal().aborted) await pause(run.clock, readyPollMs)
     this.differences.compareDigests()

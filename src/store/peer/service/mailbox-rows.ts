@@ -1,7 +1,7 @@
 /**
  * Reads the rows that a device has stored about its *mailboxes*, which are its group's logs at the
  * relays. From them, `groups/people/edits/uploaded-entries.ts` learns which of a removed person's
- * edits had reached the group. A damaged row is skipped.
+ * edits a relay has had. A damaged row is skipped.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import {
