@@ -13,7 +13,7 @@ export interface Group {
   readonly name: string
   /** The invite, for `inviteLink` and `readOnlyInvite`. It has the secret, so do not log it. */
   readonly invite: Invite
-  /** True if this device has joined by a read-only link. */
+  /** True for a viewer, and while `isRemoved` is. The peer then rejects writes with `ERR_READ_ONLY`. */
   readonly isReadOnly: boolean
   /**
    * True until this device has downloaded the group's data. It is false on the device that founded
@@ -41,7 +41,7 @@ export interface Group {
   readonly isJoining?: boolean
   /**
    * With the option `people`: true if the user was removed, so that the group has a new link which
-   * she did not get. Her copy of the data stays on this device.
+   * she did not get. Her copy of the data stays on this device, and is read-only.
    */
   readonly isRemoved?: boolean
   /**

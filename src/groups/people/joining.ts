@@ -28,35 +28,26 @@ import {
   groupWithId,
   isOwner,
   membershipOf,
-  rosterOf,
   updateGroup,
   withLinkState,
   withSomeKey
 } from './records/membership.ts'
+import { mayBeUnknown } from './records/removal.ts'
 import { attemptsMax } from './formats/register.ts'
-import { linkIdOf, peopleIn } from './formats/roster.ts'
+import { linkIdOf } from './formats/roster.ts'
 
 /**
  * True while this device's person might be left out if the owner replaced the link now, because the
  * owner may not know of her yet.
  */
 export function isJoining(group: KnownGroup): boolean {
-  const { keys, link } = membershipOf(group)
+  const { link } = membershipOf(group)
   // `isAwaited` means that this device's person has accepted an invitation just as the link
   // changed, and so has got the old link. She waits until an owner adds her to the *roster*, the
   // signed list of those who get the new one.
   if (link.isAwaited) return true
   if (isReadOnly(group.invite) || link.isRemoved || isOwner(group)) return false
-  const listed = peopleIn(rosterOf(group))
-  if (keys.some(({ id }) => listed.includes(id))) return false
-  if (link.card !== undefined) return link.card === 'unsent'
-  // `link.announced` is set once the device has written a card. If the person is joining at that
-  // moment, `link.card` is set to `'unsent'` with it, and becomes `'sent'` when a mailbox has the
-  // card. Here `link.card` is not set, which leaves two cases:
-  // - No card is written yet, so she is joining.
-  // - A card was written while she was not joining, or by release 0.9.0. She does not count as
-  //   joining, and that card is sent like any other edit.
-  return link.announced === undefined
+  return mayBeUnknown(membershipOf(group))
 }
 
 /**

@@ -130,10 +130,10 @@ export interface SharedNameOptions {
  */
 export function useSharedName(groups: Groups, group: Group, options: SharedNameOptions): void {
   const { collection, lengthMax = 200, onError } = options
-  const { id, name: label, isReadOnly, isRemoved, isWaiting } = group
+  const { id, name: label, isReadOnly, isWaiting } = group
   const { value, isKnown } = useEntry(collection, 'name')
   const name = value?.slice(0, lengthMax)
-  const mayWrite = !isReadOnly && !isRemoved && !isWaiting
+  const mayWrite = !isReadOnly && !isWaiting
   const isUnnamed = isKnown && name === undefined && label !== '' && mayWrite
   // `label` is no dependency on purpose. All tabs share the label, but one tab may still have the
   // old name in its data while another has the new one. If each reacted to the label, they would

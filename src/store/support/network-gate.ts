@@ -20,6 +20,8 @@ export interface NetworkGate {
    * phone that wakes from sleep.
    */
   closeIfExpired(): void
+  /** Throws `ERR_READ_ONLY` if the user is known to be out of the group. */
+  mustTakeWrites(): void
 }
 
 /** The key of a gate in a peer's options. Only `groups/people` sets it. */

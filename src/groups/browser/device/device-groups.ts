@@ -48,6 +48,7 @@ import type { Live } from '../../../store/support/live.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
 import { createInvite, replaceInvite } from '../../../platforms/invite.ts'
 import { foldersOfBoth } from '../../people/records/folders.ts'
+import { isOut, isShutOut } from '../../people/records/removal.ts'
 import { AppFolders } from './app-folders.ts'
 import { checkBlockedRelays } from './dropped-relays.ts'
 import type { AttachableFeature, FeatureHooks } from './features.ts'
@@ -220,7 +221,7 @@ export class DeviceGroups implements InnerGroups {
    * then opens the group again.
    *
    * A peer goes on under a new link, so the name is that of its storage. A group gets a new storage
-   * in only two cases: for a viewer at each new link, and for a removed person who is invited again.
+   * in only two cases: for a viewer at each new link, and for a removed person who comes back.
    */
   peerNameOf(group: Group): string {
     return this.#storageClusters.get(group) ?? group.invite.cluster
@@ -246,7 +247,7 @@ export class DeviceGroups implements InnerGroups {
     const { isWaiting } = await storedProgress(this.#records, old)
     // A link with an owner is not this user's to end. She only splits off, and the others go on.
     const isEnding = old.invite.roster === undefined && this.#options.mailbox !== false
-    return this.#move(old, replaceInvite(old.invite), moved => {
+    return this.#move(old, replaceInvite(old.invite), 'made here', moved => {
       const endingLinks = [old.invite, ...(moved.endingLinks ?? [])].slice(0, endingLinksMax)
       // A *founder* has nothing to download under the new link. This device is one, unless it was
       // still waiting for the group's data.
@@ -346,7 +347,7 @@ export class DeviceGroups implements InnerGroups {
     }
     const answer: unknown = await confirm(await this.#groupOf(old))
     if (answer !== true) return known
-    const moved = await this.#move(old, invite)
+    const moved = await this.#move(old, invite, 'opened')
     // Ben may have opened the read-only form of the new link earlier, as a group of its own. He
     // would then have the group twice, so that read-only copy is forgotten. `supersedes(a, b)` is
     // true if `a` claims to replace `b`, or if `b` is the read-only form of `a`. Only the second
@@ -377,6 +378,7 @@ export class DeviceGroups implements InnerGroups {
   async #move(
     old: GroupRecord,
     invite: Invite,
+    source: 'made here' | 'opened',
     adjust = (moved: GroupRecord): GroupRecord => moved
   ): Promise<Group> {
     const record = await this.#write(records => {
@@ -385,13 +387,15 @@ export class DeviceGroups implements InnerGroups {
       if (!hasSameLink(latest, old)) throw replacedError()
       const atNewLink = records.find(other => hasSameLink(other, { invite }))
       // `movingFrom` lists the storages from earlier links. A member takes her data along. A viewer
-      // can send nothing, so her unsent edits are *set aside*: they are saved in the record, and
-      // her old storage is deleted. If the device has a separate record `atNewLink`, that record's
-      // storage is added to the list, for the merge.
-      const movingFrom = isReadOnly(invite) ? afterSettingAside(latest) : afterLeaving(latest)
+      // can send nothing, and a removed person who is let in again must send nothing unasked. So
+      // their unsent edits are *set aside*: they are saved in the record, and the old storage is
+      // deleted. If the device has a separate record `atNewLink`, that record's storage is added to
+      // the list, for the merge.
+      const isBack = source === 'opened' && isShutOut(latest)
+      const movingFrom = isReadOnly(invite) || isBack ? afterSettingAside(latest) : afterLeaving(latest)
       const arriving = { invite, movingFrom }
       return adjust({
-        ...latest,
+        ...((isBack && this.#people?.abandon(latest)) || latest),
         invite,
         isFounder: false,
         hasMoved: true,
@@ -439,7 +443,7 @@ export class DeviceGroups implements InnerGroups {
       id,
       name,
       invite: this.#peers.inviteOf(invite),
-      isReadOnly: isReadOnly(invite),
+      isReadOnly: isReadOnly(invite) || isOut(record),
       isWaiting: progress.isWaiting,
       hasNews,
       hasUnsentEdits: isSending || hasSetAsideEdits,

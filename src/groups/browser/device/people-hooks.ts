@@ -58,6 +58,8 @@ export interface PeopleHooks {
   ): Required<Pick<Group, 'isOwner' | 'isJoining' | 'isRemoved'>> & Pick<Group, 'lockoutCode'>
   /** Makes this person the owner of the record's new link. */
   own(record: GroupRecord): GroupRecord
+  /** Notes for her other devices that the edits under the record's link must not come along. */
+  abandon(record: GroupRecord): GroupRecord
   /**
    * Call this before joining by `invite`. If a group on this device has moved on from that link, it
    * resolves to the group's id. So Ben, who taps an old link in a chat, gets his group, and not a

@@ -17,8 +17,10 @@ import type { PeopleHost } from '../../people/records/host.ts'
 import { readInvitationLink } from '../../people/invitations/invitation-link.ts'
 import { isJoining } from '../../people/joining.ts'
 import { lockoutCodeField } from '../../people/lockouts/lockout.ts'
-import { groupWithId, hasLeft, isOwner, membershipOf } from '../../people/records/membership.ts'
-import { checkRoster } from '../../people/rosters/roster-sync.ts'
+import { groupWithId, hasLeft, isOwner } from '../../people/records/membership.ts'
+import { isOut } from '../../people/records/removal.ts'
+import { withAbandonedLinks } from '../../people/records/set-aside.ts'
+import { checkRoster, followAtRelays } from '../../people/rosters/roster-sync.ts'
 import { until, type Live } from '../../../store/support/live.ts'
 import type { GroupRecord } from '../device/group-records.ts'
 import type { AttachablePeople, PeopleDependencies, PeopleHooks } from '../device/people-hooks.ts'
@@ -73,21 +75,20 @@ class BrowserPeople implements PeopleHooks {
   }
 
   describe(record: GroupRecord): ReturnType<PeopleHooks['describe']> {
-    // Say that Ben accepts his invitation just as Ada, the owner, replaces the group's link. Her
-    // new roster has no link for him, so his device marks him as removed. But that roster shows his
-    // invitation as open, so an owner will add him when she next opens the group. `isAwaited` marks
-    // this case, in which Ben is not shown as removed.
-    const { isRemoved, isAwaited } = membershipOf(record).link
     return {
       isOwner: isOwner(record),
       isJoining: isJoining(record),
-      isRemoved: isRemoved === true && isAwaited !== true,
+      isRemoved: isOut(record),
       ...lockoutCodeField(record)
     }
   }
 
   own(record: GroupRecord): GroupRecord {
     return this.#person.own(record)
+  }
+
+  abandon(record: GroupRecord): GroupRecord {
+    return { ...record, ...withAbandonedLinks(record) }
   }
 
   relayOfInvitation(link: string | URL): string {
@@ -126,7 +127,15 @@ class BrowserPeople implements PeopleHooks {
         supersedes(opened, invite))
     const checks = (await this.host.groups.read())
       .filter(({ invite }) => mayPrecedeOpened(invite))
-      .map(({ id }) => checkRoster(this.host, id))
+      .flatMap(({ id, invite }) => {
+        // The group may have changed relays, and those that this device knows may be gone.
+        const others = opened.relays.filter(relay => !invite.relays.includes(relay))
+        const isElsewhere = this.host.relays === undefined && others.length > 0
+        return [
+          checkRoster(this.host, id),
+          ...(isElsewhere ? [followAtRelays(this.host, id, others)] : [])
+        ]
+      })
     await atMost(this.host.environment, joinCheckMsMax, Promise.allSettled(checks))
     return checks.length > 0
   }

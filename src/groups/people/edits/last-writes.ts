@@ -13,30 +13,37 @@ import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
 import type { Sibling } from '../../../dynamo/core/versions/record.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { allEntries, isCard } from '../cards/directory.ts'
-import { lastWritesMax, type LastWrite } from '../formats/roster.ts'
+import { lastWritesMax, peopleIn, type LastWrite, type Roster } from '../formats/roster.ts'
 import { replicaEntries, retryIfLeaderCloses } from './replica-entries.ts'
 
-/** Resolves to the last writes of those who have a card, and are not among the ids in `staying`. */
-export async function lastWritesIn(
-  peer: Peer,
-  staying: readonly string[]
-): Promise<readonly LastWrite[]> {
-  const cards = (await allEntries(peer)).flatMap(({ siblings }) => siblings)
-  const ofOutsiders = cards.filter(({ text }) => {
-    const card = parsed(text, isCard)
-    return card !== undefined && !staying.includes(card.sameAs ?? card.person)
-  })
-  const times = new Map(ofOutsiders.map(({ writerReplica }) => [writerReplica, 0]))
-  if (times.size === 0) return []
+/** The last write of a replica, with the id of the person whose card that replica has written. */
+export interface PersonsLastWrite extends LastWrite {
+  readonly person: string
+}
+
+export async function lastWritesIn(peer: Peer): Promise<readonly PersonsLastWrite[]> {
+  const times = new Map<string, number>()
   for (const { record } of (await retryIfLeaderCloses(() => replicaEntries(peer))).values())
-    for (const sibling of record.siblings) {
-      const writer = writerOf(sibling.request)
-      const before = times.get(writer)
-      if (before !== undefined) times.set(writer, Math.max(before, wallTimeMs(sibling.wallTime)))
-    }
-  return Array.from(times, ([writer, timeMs]) => ({ writer, timeMs }))
-    .sort((a, b) => b.timeMs - a.timeMs)
-    .slice(0, lastWritesMax)
+    for (const { request, wallTime } of record.siblings)
+      times.set(writerOf(request), Math.max(times.get(writerOf(request)) ?? 0, wallTimeMs(wallTime)))
+  const cards = (await allEntries(peer)).flatMap(({ siblings }) => siblings)
+  return cards.flatMap(({ text, writerReplica: writer }) => {
+    const [card, timeMs] = [parsed(text, isCard), times.get(writer)]
+    return card && timeMs !== undefined ? { person: card.sameAs ?? card.person, writer, timeMs } : []
+  })
+}
+
+/**
+ * Adds the last writes of those whom the roster does not list. A removed person can read the roster,
+ * and must not learn from it when a member has written.
+ */
+export function withLastWrites(roster: Roster, all: readonly PersonsLastWrite[]): Roster {
+  const staying = new Set(peopleIn(roster))
+  const ofOutsiders = all.filter(({ person }) => !staying.has(person))
+  const byWriter = new Map(ofOutsiders.map(({ writer, timeMs }) => [writer, { writer, timeMs }]))
+  const lastWrites = [...byWriter.values()].sort((a, b) => b.timeMs - a.timeMs)
+  if (lastWrites.length === 0) return roster
+  return { ...roster, lastWrites: lastWrites.slice(0, lastWritesMax) }
 }
 
 /** True if the owner had this write, or a later one of the same replica. */

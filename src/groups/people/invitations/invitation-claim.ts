@@ -50,7 +50,7 @@ import {
 import { newKeyPair, type KeyPair } from '../keys/person-key.ts'
 import { attemptsMax, busyError } from '../formats/register.ts'
 import { rankIn, roleRanks, type Ending } from '../formats/roster.ts'
-import { movedAside } from '../records/set-aside.ts'
+import { movedBack } from '../records/set-aside.ts'
 import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 import { standingOf, type Standing } from './offered-link.ts'
 
@@ -270,7 +270,7 @@ async function addGroup(host: PeopleHost, pending: PendingClaim): Promise<string
 
 /**
  * Moves a known group to the offered link, unless another tab has moved it meanwhile. If Ben was
- * removed, his storage may have edits from after the removal. `movedAside` keeps those out of the
+ * removed, his storage may have edits from after the removal. `movedBack` keeps those out of the
  * group, and saves them so that he can hand them to an owner.
  */
 function atOfferedLink(group: KnownGroup, standing: Standing): KnownGroup {
@@ -278,7 +278,7 @@ function atOfferedLink(group: KnownGroup, standing: Standing): KnownGroup {
   const { cluster } = group.invite
   if (cluster !== standing.group.invite.cluster || cluster === standing.invite.cluster) return group
   return standing.kind === 'removed'
-    ? movedAside(group, standing.invite, standing.replaces)
+    ? movedBack(group, standing.invite, standing.replaces)
     : movedTo(group, standing.invite)
 }
 

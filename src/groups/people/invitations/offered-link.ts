@@ -9,7 +9,7 @@
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
-import { checkRoster } from '../rosters/roster-sync.ts'
+import { checkRoster, followAtRelays } from '../rosters/roster-sync.ts'
 import { groupWithId, hasLeft, membershipOf } from '../records/membership.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
 import { linkIdOf } from '../formats/roster.ts'
@@ -111,21 +111,21 @@ function hasHadLink(group: KnownGroup, offered: Invite): boolean {
  * should read further rosters. Normally that is `host` itself.
  *
  * The group may have changed relays since Ben's removal, and the relays that he knows may be off.
- * So if the update fails, and the offer names only other relays, `reader` uses the offered relays.
- * Anybody can name relays in an offer, so the device's record stays as it is.
+ * So if those do not lead to the offered link, and the offer names only other relays, the rosters
+ * are read there, and `reader` uses the offered relays.
  */
 async function refreshedGroup(
   host: PeopleHost,
   id: string,
   offered: Invite
 ): Promise<{ readonly group: KnownGroup; readonly reader: PeopleHost }> {
-  try {
-    return { group: (await checkRoster(host, id)).group, reader: host }
-  } catch (error) {
-    const group = await groupWithId(host, id)
-    const knownRelays = host.relays ?? group.invite.relays
-    const offeredRelays = host.relays ?? offered.relays
-    if (offeredRelays.some(relay => knownRelays.includes(relay))) throw error
-    return { group, reader: { ...host, relays: offeredRelays } }
-  }
+  const [checked] = await Promise.allSettled([checkRoster(host, id)])
+  const group = await groupWithId(host, id)
+  const relays = host.relays ?? offered.relays
+  const sharesRelay = relays.some(relay => (host.relays ?? group.invite.relays).includes(relay))
+  if (checked.status === 'rejected') {
+    if (sharesRelay) throw checked.reason
+  } else if (sharesRelay || hasHadLink(group, offered) || membershipOf(group).link.isRemoved)
+    return { group, reader: host }
+  return { group: await followAtRelays(host, id, relays), reader: { ...host, relays } }
 }

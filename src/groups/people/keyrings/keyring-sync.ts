@@ -19,7 +19,8 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import { deriveKey } from '../../../store/mailbox/format/key-derivation.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import type { KeyringAddress, KnownGroup, PeopleHost } from '../records/host.ts'
-import { keyringOf, mergeKeyrings, mergePerson, withKeyring } from './keyring.ts'
+import { checkRoster } from '../rosters/roster-sync.ts'
+import { isJoinedAnew, keyringOf, mergeKeyrings, mergePerson, withKeyring } from './keyring.ts'
 import {
   isFromLockout,
   isStoredKeyring,
@@ -219,6 +220,11 @@ export async function mergeIntoDevice(
     mustHold(own, address)
     return keyring ? mergePerson(own, keyring) : own
   })
+  // If another device has joined a group anew, the roster tells whether this one was removed, and so
+  // whether its edits may come along. A relay that is gone must not keep the keyring from working.
+  for (const group of await host.groups.read())
+    if (keyring?.groups.some(entry => isJoinedAnew(group, entry)))
+      await checkRoster(host, group.id).catch(() => undefined)
   const groups = await host.groups.update(known => {
     mustNotHaveMoved(person, known)
     const merged = keyring ? withKeyring(known, keyring, person, host.environment) : known

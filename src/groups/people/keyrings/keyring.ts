@@ -52,7 +52,9 @@ import {
   withMembership
 } from '../records/membership.ts'
 import type { Randomness } from '../keys/person-key.ts'
-import { linkIdOf } from '../formats/roster.ts'
+import { linkIdOf, peopleIn } from '../formats/roster.ts'
+import { isShutOut } from '../records/removal.ts'
+import { withAbandonedLinks } from '../records/set-aside.ts'
 import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 import {
   copiesMax,
@@ -175,7 +177,8 @@ export function withKeyring(
 /**
  * Merges a keyring's entry into this device's record. Returns `group` itself if nothing changes.
  */
-function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
+function withEntry(known: KnownGroup, entry: KeyringGroup): KnownGroup {
+  const group = withLinkOfRemoved(known, entry)
   const both = mergeEntries(entryOf(group), entry)
   const { invite, former, abandoned, replaced, label, roster, folders } = both
   // `movedTo` reads `abandoned`, to decide whether the device's data comes along.
@@ -197,6 +200,34 @@ function withEntry(group: KnownGroup, entry: KeyringGroup): KnownGroup {
   })
   const changed = withLinkState(merged, { roster: rosterOf(merged) ?? roster })
   return hasSameJsonText(changed, group) ? group : changed
+}
+
+/** True if `entry` is this group under a later link, as a device with other keys has joined it. */
+export function isJoinedAnew(group: KnownGroup, entry: KeyringGroup): boolean {
+  return isOutdatedStranger(entryOf(group), entry)
+}
+
+function isOutdatedStranger(old: KeyringGroup, current: KeyringGroup): boolean {
+  return isOutdated(old, current) && !idsIn(old).some(id => idsIn(current).includes(id))
+}
+
+/**
+ * Ada has removed Ben, and he has opened the group's new link on a new phone. He now links the phone
+ * to his laptop, whose edits must not come along. So whichever of the two first meets the other's
+ * entry abandons the laptop's link. The laptop knows that it is out, and the phone sees that the
+ * roster lacks the laptop's keys.
+ */
+function withLinkOfRemoved(group: KnownGroup, entry: KeyringGroup): KnownGroup {
+  if (isShutOut(group) && isJoinedAnew(group, entry)) return withAbandonedLinks(group)
+  const listed = peopleIn(rosterOf(group))
+  const isEntryOut =
+    listed.length > 0 &&
+    isOutdatedStranger(entry, entryOf(group)) &&
+    !membershipOf(group).former.includes(entry.invite.cluster) &&
+    !idsIn(entry).some(id => listed.includes(id))
+  if (!isEntryOut) return group
+  const abandoned = boundedUnion([linkIdOf(entry.invite)], membershipOf(group).abandoned ?? [])
+  return withMembership(group, { abandoned })
 }
 
 /**

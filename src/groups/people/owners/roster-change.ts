@@ -16,8 +16,7 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { currentEntries, directoryOf } from '../cards/directory.ts'
-import { lastWritesIn } from '../edits/last-writes.ts'
-import { peopleIn } from '../formats/roster.ts'
+import { lastWritesIn, withLastWrites, type PersonsLastWrite } from '../edits/last-writes.ts'
 import type { PeopleHost } from '../records/host.ts'
 import { syncInvitations, withInvitations } from '../invitations/invitation-sync.ts'
 import { mayHaveRequests } from '../lockouts/lockout-watch.ts'
@@ -66,11 +65,14 @@ async function prepare(
   isForced: boolean
 ): Promise<Draft | 'outdated' | 'unchanged'> {
   const { group } = check
-  let isWhole = false
+  let lastWrites: readonly PersonsLastWrite[] = []
   // `during` runs the group's peer for the time of the callback.
   const fetched = host.during(group.id, async peer => {
-    isWhole = await fetchMailbox(peer, isForced)
+    const isWhole = await fetchMailbox(peer, isForced)
     if (!rosterOf(group)?.replaces.length) mustHaveSynced(peer)
+    // A mailbox that was not read whole may have an earlier write that this device lacks. Without
+    // the last writes, a removed person is only shown more of her edits, so a failure stops nothing.
+    if (isWhole) lastWrites = await lastWritesIn(peer).catch(() => [])
     const current = await currentEntries(peer, group)
     // With the option `history`, the owner's page ignores what a card claims without a valid
     // signature. The roster must list the same people as her page shows, so it ignores that too.
@@ -101,11 +103,7 @@ async function prepare(
   if (decided === undefined) return 'unchanged'
   const plan = await withInvitations(decided, context)
   const draft = await draftOf(group, parent ? [parent] : [], plan, host.environment)
-  // A mailbox that was not read whole may have an earlier write that this device lacks.
-  if (!isWhole) return draft
-  // A failure must not stop the change. A removed person is then only shown more of her edits.
-  const lastWrites = await host.during(group.id, peer => lastWritesIn(peer, peopleIn(draft.roster))).catch(() => [])
-  return lastWrites.length === 0 ? draft : { ...draft, roster: { ...draft.roster, lastWrites } }
+  return { ...draft, roster: withLastWrites(draft.roster, lastWrites) }
 }
 
 /**

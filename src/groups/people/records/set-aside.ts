@@ -1,7 +1,7 @@
 /**
  * Moves a device's record of a group to a new invite link, and leaves the device's data behind.
  *
- * Ada has removed Cy, and later invites Cy again. Cy's storage may have edits from after the
+ * Ada has removed Cy, and later lets her in again. Cy's storage may have edits from after the
  * removal, which must not reach the group unasked. So that storage is *set aside*: the next start
  * saves Cy's unsent edits without sending them (`../edits/unsent-edits.ts`), deletes the storage,
  * and begins with an empty one.
@@ -14,6 +14,7 @@
 import type { Invite } from '../../../store/api/invite.ts'
 import type { KnownGroup } from './host.ts'
 import { boundedUnion, membershipOf, movedTo, rosterOf, withMembership } from './membership.ts'
+import { isShutOut } from './removal.ts'
 import { linkIdOf } from '../formats/roster.ts'
 
 /**
@@ -24,9 +25,28 @@ import { linkIdOf } from '../formats/roster.ts'
 export function movedAside(
   group: KnownGroup,
   invite: Invite,
+  replaces?: readonly string[]
+): KnownGroup {
+  return movedTo(withAbandonedLinks(group, replaces), invite)
+}
+
+/**
+ * Returns the record of a person who was out, moved to the link that brings her back. If nobody has
+ * decided that she is out, her edits come along (`removal.ts`).
+ */
+export function movedBack(
+  group: KnownGroup,
+  invite: Invite,
+  replaces?: readonly string[]
+): KnownGroup {
+  return isShutOut(group) ? movedAside(group, invite, replaces) : movedTo(group, invite)
+}
+
+/** Lists the device's present link as abandoned, and the links in `replaces`. */
+export function withAbandonedLinks(
+  group: KnownGroup,
   replaces: readonly string[] = rosterOf(group)?.replaces ?? []
 ): KnownGroup {
   const links = [linkIdOf(group.invite), ...replaces]
-  const abandoned = boundedUnion(links, membershipOf(group).abandoned ?? [])
-  return movedTo(withMembership(group, { abandoned }), invite)
+  return withMembership(group, { abandoned: boundedUnion(links, membershipOf(group).abandoned ?? []) })
 }

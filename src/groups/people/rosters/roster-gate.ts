@@ -19,6 +19,7 @@ import type { NetworkGate } from '../../../store/support/network-gate.ts'
 import { pause } from '../../../store/support/pause.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { membershipOf } from '../records/membership.ts'
+import { isOut } from '../records/removal.ts'
 import type { RosterReading } from './roster-log.ts'
 import { RosterSocket } from './roster-socket.ts'
 import { checkRoster } from './roster-sync.ts'
@@ -64,6 +65,7 @@ export class RosterGate implements NetworkGate {
   #checking: Promise<void> | undefined
   /** True if the last check found that the group has another link than the one this gate guards. */
   #hasMoved = false
+  #isOut: boolean
 
   constructor(host: PeopleHost, group: KnownGroup) {
     this.#host = {
@@ -71,6 +73,16 @@ export class RosterGate implements NetworkGate {
       mailbox: (relay, id) => this.#withSocket(host.mailbox(relay, id), relay, id)
     }
     this.#group = group
+    this.#isOut = isOut(group)
+  }
+
+  mustTakeWrites(): void {
+    if (!this.#isOut) return
+    throw new StoreError(
+      'ERR_READ_ONLY',
+      "This device is no longer in the group, so its copy is read-only. Ask a member for the group's new link.",
+      { outcome: 'none' }
+    )
   }
 
   /**
@@ -131,6 +143,7 @@ export class RosterGate implements NetworkGate {
     try {
       const { group, readings } = await checkRoster(this.#host, this.#group.id)
       this.#hasMoved = group.invite.cluster !== this.#group.invite.cluster
+      this.#isOut = isOut(group)
       if (this.#hasMoved)
         throw new StoreError('ERR_MAILBOX', 'The group has a new link. Open it again.')
       mustHaveLink(group)

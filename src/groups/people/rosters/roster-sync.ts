@@ -50,6 +50,7 @@ import {
 import type { Forward, KnownGroup, LinkState, PeopleHost } from '../records/host.ts'
 import { isOpenIn } from '../formats/invitation-list.ts'
 import { afterRoster } from '../records/lockout-keys.ts'
+import { movedBack } from '../records/set-aside.ts'
 import type { KeyPair } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, stragglerMsMax } from '../formats/register.ts'
 import { withAmendments, withEntries, type Entries } from '../formats/roster-amendment.ts'
@@ -98,7 +99,7 @@ export async function checkRoster(host: PeopleHost, id: string): Promise<RosterC
       ...(await atDroppedRelays)
     ])
     group = await groupWithId(host, id)
-    if (membershipOf(group).link.isAwaited) group = await followAsGuest(host, group)
+    if (membershipOf(group).link.isAwaited) group = await followNewest(host, group)
     if (readings !== undefined && group.invite.cluster === cluster) return { group, readings }
   }
   throw busyError()
@@ -222,10 +223,23 @@ async function repairAsOwner(
  * list him at her next visit. Until then, his device's record has the flag `isAwaited`, and each
  * check calls this function.
  */
-async function followAsGuest(host: PeopleHost, group: KnownGroup): Promise<KnownGroup> {
+async function followNewest(host: PeopleHost, group: KnownGroup): Promise<KnownGroup> {
   const newest = await newestRoster(host, group)
   if (newest !== undefined) await follow(host, group, newest.signer, newest.roster)
   return groupWithId(host, group.id)
+}
+
+/**
+ * Follows the group's rosters as the given relays have them. Ben has missed a change of relays, and
+ * the relay that he knows is gone. Only a link or an invitation that he opens names the new one.
+ * Anybody can name relays, but nobody else can sign the rosters. Rejects if no relay answers.
+ */
+export async function followAtRelays(
+  host: PeopleHost,
+  id: string,
+  relays: readonly string[]
+): Promise<KnownGroup> {
+  return followNewest({ ...host, relays }, await groupWithId(host, id))
 }
 
 /**
@@ -351,7 +365,10 @@ function follow(
         ...(roster.lastWrites && { lastWrites: roster.lastWrites }),
         ...(invitation && { isAwaited: isOpenIn(roster, invitation.id) })
       })
-    const moved = withLinkState(movedTo(renewed, invite), { roster, signer })
+    // Cy was removed, and has come back on another device, so a roster lists her key again. But if
+    // this device has got a key since it last read a roster, it may only have lacked that key.
+    const move = membershipOf(latest).link.seen.length > 0 ? movedBack : movedTo
+    const moved = withLinkState(move(renewed, invite), { roster, signer })
     const staysInSameRegister = roster.owner === signer && hasSameJsonText(roster.relays, relays)
     if (staysInSameRegister) return moved
     const forward = { signer, relays, ...lastRosterFor(latest, roster) }

@@ -25,6 +25,6 @@ export function ConflictsBanner<Value>({ group, ...props }: BannerProps<Value>):
     const name = person && words.personName(person)
     return name !== undefined && person?.isSelf ? words.self(name) : name
   }
-  const isReadOnly = group.isReadOnly || group.isRemoved
+  const { isReadOnly } = group
   return <ConflictReview {...props} {...{ nameOf, isReadOnly }} words={words.conflicts} />
 }

@@ -489,7 +489,10 @@ export function checkRequestOptions(
   options: unknown,
   call = kind
 ): CheckedRequestOptions {
-  if (peer.isReadOnly && kind !== 'get' && kind !== 'range') throw readOnlyError()
+  if (kind !== 'get' && kind !== 'range') {
+    if (peer.isReadOnly) throw readOnlyError()
+    peer.gate?.mustTakeWrites()
+  }
   const author = currentAuthor()
   if (options === undefined && author === undefined) return defaultRequest(peer)
   const reader = new OptionReader(`${call} options`, options, requestOptions[kind])

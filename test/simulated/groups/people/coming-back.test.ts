@@ -1,0 +1,113 @@
+/** What a removed person's device can still do, and what it brings along when she comes back. */
+import { expect, test } from 'vitest'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
+import { editCalls } from '../../../../src/groups/people/edits/edit-calls.ts'
+import { movedBack } from '../../../../src/groups/people/records/set-aside.ts'
+import { flat, isRemoved } from './flat.ts'
+
+const page = 'https://app.example'
+
+async function story() {
+  const group = await flat()
+  const { world, ada } = group
+  return {
+    ...group,
+    async addOffline(device: PersonDevice, item: string) {
+      await world.add(await world.offline(device), item)
+      await world.closeAll(1000)
+    },
+    openLink(device: PersonDevice) {
+      device.records.groups = [movedBack(device.group, ada.group.invite)]
+    },
+    async openInvitation(device: PersonDevice) {
+      const { link } = await world.settled(ada.person.invite(ada.group.id, { name: 'Guest', page }))
+      await world.settled(device.person.acceptInvitation(link))
+    },
+    async listed({ app, group: { id } }: PersonDevice) {
+      const { edits } = await world.settled(editCalls(app.host).unsentEdits(id))
+      return edits.map(({ item }) => item)
+    }
+  }
+}
+
+test('the peer of a removed person refuses writes, on the open page and offline', async () => {
+  const { world, ada, cy, remove } = await story()
+  await world.visit(ada, 'rent')
+  const open = await world.arrive(cy)
+  await remove(cy)
+  await world.cluster.runUntil(() => isRemoved(cy), 30_000)
+  await world.cluster.run(1000)
+  const refusal = { code: 'ERR_READ_ONLY', message: expect.stringContaining('no longer in') }
+  await expect(world.add(open, 'late')).rejects.toMatchObject(refusal)
+  const offline = await world.offline(cy)
+  const deleting = async () => offline.update(['items', 'rent'], () => undefined)
+  await expect(world.settled(deleting())).rejects.toMatchObject(refusal)
+  expect(await world.itemsOf(offline)).toEqual(['rent'])
+})
+
+test.for(['openLink', 'openInvitation'] as const)(
+  "a removed person's edits are set aside by %s, on each of her devices",
+  async way => {
+    const { world, ada, cy, remove, addOffline, listed, ...ways } = await story()
+    const tablet = await world.link(cy)
+    await world.visit(tablet)
+    await addOffline(cy, 'milk')
+    await addOffline(tablet, 'jam')
+    await remove(cy)
+    await world.visit(cy)
+    await ways[way](cy)
+    await world.visit(cy, 'cake')
+    for (const device of [cy, tablet, ada]) expect(await world.visit(device)).toEqual(['cake'])
+    expect([await listed(cy), await listed(tablet)]).toEqual([['milk'], ['jam']])
+  }
+)
+
+test.for([
+  [true, 'old'],
+  [true, 'new'],
+  [false, 'old'],
+  [false, 'new']
+] as const)(
+  'her keyring brings no edit along after she has opened the link elsewhere (told: %s, by the %s device)',
+  async ([isTold, maker]) => {
+    const { world, ada, cy, remove, addOffline, listed } = await story()
+    await addOffline(cy, 'milk')
+    await remove(cy)
+    if (isTold) await world.visit(cy)
+    const phone = await world.join('Cy', ada.group.invite)
+    await (maker === 'new' ? world.link(phone, cy) : world.link(cy, phone))
+    await world.settled(cy.person.syncKeyring('always'))
+    for (const device of [cy, ada]) expect(await world.visit(device)).toEqual([])
+    expect([isRemoved(cy), await listed(cy)]).toEqual([false, ['milk']])
+  }
+)
+
+test.for(['openLink', 'openInvitation'] as const)(
+  'a newcomer who was left behind brings her edits along by %s',
+  async way => {
+    const { world, invite, ada, cy, remove, addOffline, ...ways } = await story()
+    const dee = world.newDevice()
+    dee.add(invite)
+    await addOffline(dee, 'milk')
+    await remove(cy)
+    await world.visit(dee)
+    expect(isRemoved(dee)).toBe(true)
+    await ways[way](dee)
+    for (const device of [dee, ada]) expect(await world.visit(device)).toEqual(['milk'])
+  }
+)
+
+test.for([true, false])(
+  'somebody who has missed a change of relay keeps one copy of the group (removed: %s)',
+  async isOut => {
+    const { world, relay, ada, cy, remove, addOffline, openInvitation, listed } = await story()
+    await addOffline(cy, 'milk')
+    if (isOut) await remove(cy)
+    await world.settled(ada.person.moveToRelays(ada.group.id, 'https://new.example'))
+    relay.isAway = true
+    await openInvitation(cy)
+    expect(cy.records.groups).toHaveLength(1)
+    for (const device of [cy, ada]) expect(await world.visit(device)).toEqual(isOut ? [] : ['milk'])
+    expect(await listed(cy)).toEqual(isOut ? ['milk'] : [])
+  }
+)
