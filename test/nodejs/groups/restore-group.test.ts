@@ -68,7 +68,7 @@ test("a viewer or a removed person gets a new group, without the old group's own
   })
   const device = await deviceWith(
     { invite: readOnlyInvite(invite), isReadOnly: true },
-    { invite, isRemoved: true }
+    { invite, isRemoved: true, isReadOnly: true }
   )
   expect(await device.restore(backup)).toEqual({ id: 'new', isNew: true })
   const peer = await device.groups.open('new')

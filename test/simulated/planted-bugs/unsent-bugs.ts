@@ -8,8 +8,8 @@ export const unsentBugs: readonly PlantedBug[] = [
     name: 'late-upload-passes-for-arrived',
     breaks: "an edit that was sent after the owner's last fetch is lost in silence",
     file: 'groups/people/edits/unsent-edits.ts',
-    find: 'if (isSettled === true) return []',
-    replace: 'if (isSettled === true || uploaded.isSettled.has(version)) return []',
+    find: 'isUploaded && isCoveredBy(lastWrites, sibling)',
+    replace: 'isUploaded || isCoveredBy(lastWrites, sibling)',
     foundBy
   },
   {
@@ -21,11 +21,35 @@ export const unsentBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'new-viewer-keeps-only-own-edits',
+    breaks: "a change of role deletes the only copy of a friend's edit",
+    file: 'groups/people/edits/unsent-edits.ts',
+    find: 'return editsIn(host, old, storage)',
+    replace: 'return editsIn(host, old, storage, [])',
+    foundBy: 'simulated/groups/people/only-copies.test.ts'
+  },
+  {
+    name: 'removed-person-writes-on',
+    breaks: "a removed person's peer takes writes that reach nobody",
+    file: 'groups/people/rosters/roster-gate.ts',
+    find: 'if (!this.#isOut) return',
+    replace: 'if (!this.#isOut || !this.#hasMoved) return',
+    foundBy: 'simulated/groups/people/coming-back.test.ts'
+  },
+  {
+    name: 'link-brings-edits-along',
+    breaks: "a removed person's edits arrive unasked when she opens the group's link",
+    file: 'groups/people/records/removal.ts',
+    find: 'return membership.invitation !== undefined || !mayBeUnknown(membership)',
+    replace: 'return membership.invitation !== undefined',
+    foundBy: 'simulated/groups/people/coming-back.test.ts'
+  },
+  {
     name: 'accepted-edit-returns',
     breaks: 'an accepted edit is offered again, and can bring an old value back',
     file: 'groups/people/edits/accept-edits.ts',
-    find: 'entries.has(receiptPlaceOf(id)) || hasWrite(current, edit)',
-    replace: 'hasWrite(current, edit)',
+    find: 'if (entries.has(receiptPlaceOf(id))) return []',
+    replace: '',
     foundBy
   },
   {

@@ -4,7 +4,7 @@
  */
 import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import { editCalls } from '../../../src/groups/people/edits/edit-calls.ts'
-import { movedTo } from '../../../src/groups/people/records/membership.ts'
+import { movedBack } from '../../../src/groups/people/records/set-aside.ts'
 import { dayMs } from '../visits/visit-profile.ts'
 import type { PersonDevice } from './person-device.ts'
 import {
@@ -25,7 +25,7 @@ const newRoles = ['owner', 'owner', 'member', 'viewer', undefined] as const
  * Draws a change that the owner `by` may make now, or returns `undefined` if there is none. The
  * only change that she makes to herself is to step down to a member.
  */
-function drawChange(
+export function drawChange(
   stage: RolesStage,
   by: Person,
   isWanted: (change: Change) => boolean = () => true
@@ -165,7 +165,7 @@ export async function returnByLink(stage: RolesStage): Promise<void> {
   item.fate = 'is deleted'
   await stage.visit(owner, ownerDevice)
   await world.closeAll(stage.pick([1000, 40 * dayMs]))
-  device.records.groups = [movedTo(device.group, ownerDevice.group.invite)]
+  device.records.groups = [movedBack(device.group, ownerDevice.group.invite)]
   await world.visit(device)
   target.ids = [idOf(device)]
   model.admit(target, 'member')

@@ -9,6 +9,7 @@ import type { Invite } from '../../../src/store/api/invite.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import { newSecret } from '../../../src/store/engine/input/secret.ts'
 import { inviteOf } from '../../../src/store/engine/invite/invite.ts'
+import { isOut } from '../../../src/groups/people/records/removal.ts'
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { SimulatedRelay } from '../relay/simulated-relay.ts'
 import { LinkDevice, settled } from '../links/link-device.ts'
@@ -115,7 +116,7 @@ export class PeopleWorld {
   /** A whole visit, which may add an item. Resolves to the items that the device then has. */
   async visit(device: PersonDevice, item?: string): Promise<readonly string[]> {
     const peer = await this.arrive(device)
-    if (item !== undefined) await this.add(peer, item)
+    if (item !== undefined) await this.addAnyway(device, peer, item)
     await this.cluster.run(visitMs / 4)
     const items = await this.itemsOf(peer)
     device.crash()
@@ -124,6 +125,13 @@ export class PeopleWorld {
 
   async add(peer: Peer, item: string): Promise<void> {
     await this.settled(peer.put(['items', item], null, item, { until: 'saved here' }))
+  }
+
+  /** A device that knows that it is out adds the item all the same, as a modified page would. */
+  async addAnyway(device: PersonDevice, peer: Peer, item: string): Promise<void> {
+    device.ignoresRemoval = isOut(device.group)
+    const added = this.add(peer, item)
+    await added.finally(() => (device.ignoresRemoval = false))
   }
 
   async itemsOf(peer: Peer): Promise<readonly string[]> {

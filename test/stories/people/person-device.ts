@@ -7,6 +7,8 @@ import { toHex } from '../../../src/dynamo/core/bytes/bytes.ts'
 import type { RemoteMailbox } from '../../../src/dynamo/ports/mailbox.ts'
 import type { Prng } from '../../../src/dynamo/core/prng.ts'
 import type { Invite } from '../../../src/store/api/invite.ts'
+import type { PeerOptions } from '../../../src/store/api/options.ts'
+import { networkGate, type GatedOptions } from '../../../src/store/support/network-gate.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
 import type { GroupPeople } from '../../../src/groups/api/people.ts'
 import { assert } from '../../../src/dynamo/core/errors.ts'
@@ -59,6 +61,8 @@ export class PersonDevice {
   timerGrainMs = 0
   /** If this is set, the device has the option `history` from its next start on. */
   signedCards: PeopleHost['signedCards']
+  /** While this is true, the device takes writes after its person's removal, as a modified page would. */
+  ignoresRemoval = false
   readonly #cluster: Cluster
   readonly #relayAt: RelayAt
   readonly #random: Prng
@@ -122,6 +126,14 @@ export class PersonDevice {
     this.storages.crash()
   }
 
+  #modifiable(options: PeerOptions & GatedOptions): PeerOptions {
+    const gate = options[networkGate]
+    if (gate === undefined) return options
+    const check = gate.mustTakeWrites.bind(gate)
+    gate.mustTakeWrites = () => (this.ignoresRemoval ? undefined : check())
+    return options
+  }
+
   #start(): StandaloneDevice {
     // Every wait of the app goes through this timer, which never fires after a crash. So the old
     // app's work stops at its next wait, as that of a closed page does.
@@ -164,7 +176,7 @@ export class PersonDevice {
         storage: invite.cluster,
         founder: this.founded.has(invite.firstCluster ?? invite.cluster)
       }),
-      createPeer: options => waitUnlessCrashed(0).then(() => this.storages.restart(options))
+      createPeer: options => waitUnlessCrashed(0).then(() => this.storages.restart(this.#modifiable(options)))
     })
     return device
   }

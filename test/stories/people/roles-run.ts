@@ -16,6 +16,7 @@ import {
   ownersKeyOf,
   rosterOf
 } from '../../../src/groups/people/records/membership.ts'
+import { isOut } from '../../../src/groups/people/records/removal.ts'
 import type { KeyPair } from '../../../src/groups/people/keys/person-key.ts'
 import { inviteIn } from '../../../src/groups/people/formats/roster.ts'
 import { reasonOf } from '../../../src/store/support/text.ts'
@@ -42,6 +43,7 @@ import {
   withdraw
 } from './invitation-stories.ts'
 import { checkStolenKeyrings, lockOutThief, raceThief } from './lockout-stories.ts'
+import { emptyAfterChange, emptyBeforeChange } from './loss-stories.ts'
 import { resultOf, sizeOf } from './people-result.ts'
 import { PeopleWorld } from './people-world.ts'
 import type { PersonDevice } from './person-device.ts'
@@ -66,6 +68,8 @@ const stories: readonly Story[] = [
   actAtOnce,
   changeAndRestore,
   forkRoster,
+  emptyAfterChange,
+  emptyBeforeChange,
   invite,
   invite,
   inviteWithWrongClocks,
@@ -227,7 +231,10 @@ async function checkOutsiders(stage: RolesStage, { group }: PersonDevice): Promi
   for (const outsider of model.outsiders) {
     const { name, device } = outsider
     const peer = await world.arrive(device)
-    if (!isReadOnly(device.group.invite)) await world.add(peer, `forged by ${name}`)
+    const write = async (): Promise<void> => world.add(peer, `forged by ${name}`)
+    if (isOut(device.group))
+      await stage.expectRefusal(write(), 'ERR_READ_ONLY', `${name} writes although she is out`)
+    if (!isReadOnly(device.group.invite)) await world.addAnyway(device, peer, `forged by ${name}`)
     await world.cluster.run(1000)
     model.checkOutsider(outsider, await world.itemsOf(peer))
     if (!isRemoved(device)) stage.fail(`UNWANTED: ${name} is not shut out`)

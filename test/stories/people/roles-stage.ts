@@ -147,7 +147,7 @@ export class RolesStage {
     const { items } = this.model
     const text = `item ${items.length}`
     try {
-      await this.world.add(peer, text)
+      await this.world.addAnyway(device, peer, text)
     } catch (error) {
       if (peer.cluster !== device.group.invite.cluster && isRefusedByMove(error)) return undefined
       throw error

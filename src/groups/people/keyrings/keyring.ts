@@ -53,7 +53,7 @@ import {
 } from '../records/membership.ts'
 import type { Randomness } from '../keys/person-key.ts'
 import { linkIdOf, peopleIn } from '../formats/roster.ts'
-import { isShutOut } from '../records/removal.ts'
+import { isShutOut, mayBeUnknown } from '../records/removal.ts'
 import { withAbandonedLinks } from '../records/set-aside.ts'
 import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 import {
@@ -182,7 +182,8 @@ function withEntry(known: KnownGroup, entry: KeyringGroup): KnownGroup {
   const both = mergeEntries(entryOf(group), entry)
   const { invite, former, abandoned, replaced, label, roster, folders } = both
   // `movedTo` reads `abandoned`, to decide whether the device's data comes along.
-  const informed = abandoned ? withMembership(group, { abandoned }) : group
+  const informed =
+    abandoned && !wasLeftBehind(known, entry) ? withMembership(group, { abandoned }) : group
   const hasNewLink = invite.cluster !== group.invite.cluster
   const moved = hasNewLink ? movedTo(informed, invite) : informed
   // Only the keyring vouches for this move, and whoever has stolen one of Ada's devices can write a
@@ -200,6 +201,16 @@ function withEntry(known: KnownGroup, entry: KeyringGroup): KnownGroup {
   })
   const changed = withLinkState(merged, { roster: rosterOf(merged) ?? roster })
   return hasSameJsonText(changed, group) ? group : changed
+}
+
+/**
+ * True if no owner has known of this device, and `entry` has the key of another. That other device
+ * cannot tell a newcomer who was left behind from a removed person, and has abandoned her link.
+ */
+function wasLeftBehind(group: KnownGroup, entry: KeyringGroup): boolean {
+  const membership = membershipOf(group)
+  const isNewcomer = membership.former.length === 0 && !wasInvited(group) && mayBeUnknown(membership)
+  return isNewcomer && idsIn(entry).some(id => !idsIn(membership).includes(id))
 }
 
 /** True if `entry` is this group under a later link, as a device with other keys has joined it. */

@@ -348,8 +348,8 @@ test('an open invitation keeps its relay from being switched off', async () => {
 })
 
 test.each([
-  { knows: 'has', groups: 1 },
-  { knows: 'has not', groups: 2 }
+  { knows: 'has' },
+  { knows: 'has not' }
 ])('a removed person who $knows heard of it comes back after the relay is off', async story => {
   const { world, relay, ada, ben, cy, invite, accept, remove } = await inviting()
   await world.add(await world.offline(cy), 'gin')
@@ -360,9 +360,7 @@ test.each([
   await world.visit(ben)
   relay.isAway = true
   await accept(await invite('Cy'), cy)
-  expect(cy.records.groups.map(({ invite }) => invite.cluster).toReversed()).toEqual(
-    [ada.group.invite.cluster, expect.any(String)].slice(0, story.groups)
-  )
+  expect(cy.records.groups.map(({ invite }) => invite.cluster)).toEqual([ada.group.invite.cluster])
   expect(await world.visit(ada)).toEqual(['tea'])
 })
 

@@ -267,14 +267,17 @@ test.each(['owner', 'member'] as const)(
     await leadAstray(all)
     await world.visit(phone, 'stolen')
     expect(await world.visit(tablet, 'astray')).toContain('stolen')
-    // After an hour, the tablet takes the thief's mailbox for a proof that its edit has arrived.
+    // The thief's mailbox has long had the tablet's edit, which proves nothing.
     await world.closeAll(3_600_000)
     await world.visit(tablet)
     await open(await world.settled(fresh.person.deviceLink(page)), tablet)
     await world.visit(tablet, 'back')
     expect(await world.visit(fresh)).toEqual(['back', 'tea'])
     const { edits } = await world.settled(editCalls(tablet.app.host).unsentEdits(tablet.group.id))
-    expect(edits).toMatchObject([{ item: 'astray' }])
+    expect(edits).toMatchObject([
+      { item: 'stolen', isOwn: false },
+      { item: 'astray', isOwn: true }
+    ])
   }
 )
 

@@ -86,7 +86,7 @@ test('a removed person is told which edits never arrived, and the owner takes so
     { list: 'items', item: 'eggs', text: 'eggs', isDelete: false },
     { item: 'late' }
   ])
-  expect(itemsIn(edits)).toEqual(['jam', 'milk', 'eggs', 'late'])
+  expect(itemsIn(edits)).toEqual(['eggs', 'late'])
   const handed = await inMemory(file)
   await expect(read(handed, ben)).rejects.toMatchObject({ code: 'ERR_FORBIDDEN' })
   const preview = await read(handed)
@@ -130,7 +130,7 @@ test("an edit that the old mailbox took after the owner's last fetch is listed",
   expect(itemsIn(await read(await inMemory(file)))).toEqual(['milk'])
 })
 
-test('a forced removal gives up older edits untold, and a new invitation lists them', async () => {
+test('the edits that a forced removal has given up are listed, also after a new invitation', async () => {
   const { world, ada, cy, remove, unsent } = await story()
   await world.settled(ada.person.replaceLink(ada.group.id))
   await world.visit(cy)
@@ -148,7 +148,7 @@ test('a forced removal gives up older edits untold, and a new invitation lists t
   await remove(cy, ada, true)
   expect(await world.visit(ada)).toEqual([])
   expect(await world.visit(cy)).toEqual(['rent'])
-  expect((await unsent()).edits).toEqual([])
+  expect((await unsent()).edits).toMatchObject([{ item: 'rent', mayHaveArrived: true }])
   const wish = { name: 'Cy', page: 'https://app.example' }
   const { link } = await world.settled(ada.person.invite(ada.group.id, wish))
   await world.settled(cy.person.acceptInvitation(link))
@@ -414,10 +414,11 @@ test('only her own edits are listed, whoever has a card and whatever the request
   })
   await remove(cy)
   await world.visit(cy)
-  // A new invitation makes her device trust no upload.
+  // She comes back offline, so her device cannot look what the group has.
   cy.records.groups = [movedAside(cy.group, ada.group.invite)]
   await world.offline(cy)
-  expect(itemsIn(cy.group.setAsideEdits?.map(each => shownEdit(each)) ?? []).toSorted()).toEqual([
+  const setAside = cy.group.setAsideEdits?.map(each => shownEdit(each)) ?? []
+  expect(itemsIn(setAside.filter(({ isOwn }) => isOwn)).toSorted()).toEqual([
     'eggs',
     'jam',
     'milk'
