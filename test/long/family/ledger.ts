@@ -38,6 +38,7 @@ export class Ledger {
   readonly #subscribed = new Set<DeviceName>()
   readonly #fullDevices = new Set<DeviceName>()
   readonly #withSetAside = new Set<DeviceName>()
+  readonly #removedDevices = new Set<DeviceName>()
 
   /** True while the device's group may have `hasUnsentEdits` for edits that it will never send. */
   hasSetAside(device: DeviceName): boolean {
@@ -92,10 +93,11 @@ export class Ledger {
   }
 
   /**
-   * The device has opened the group's link, or a device link. If it was out, it brings its edits
-   * along, and gets all that it has missed.
+   * The device has opened the group's link, or a device link. It gets all that it has missed. A
+   * device that was locked out brings its edits along, and that of a removed person does not.
    */
   joined(device: DeviceName, role: Role = 'member'): void {
+    if (this.#removedDevices.delete(device)) this.#setAside(device)
     this.people.admitted(device, role)
     for (const edit of this.#edits) {
       edit.hiddenFrom.delete(device)
@@ -120,7 +122,10 @@ export class Ledger {
 
   removed(person: string): void {
     this.people.changed(person, 'removed')
-    for (const device of this.people.devicesOf(person)) this.#subscribed.delete(device)
+    for (const device of this.people.devicesOf(person)) {
+      this.#subscribed.delete(device)
+      this.#removedDevices.add(device)
+    }
   }
 
   lockedOut(device: DeviceName): void {

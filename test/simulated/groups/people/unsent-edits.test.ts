@@ -18,7 +18,8 @@ import {
   shownEdit,
   type StoredEdit
 } from '../../../../src/groups/people/formats/edits-file.ts'
-import { movedTo } from '../../../../src/groups/people/records/membership.ts'
+import { parsedRoster } from '../../../../src/groups/people/formats/stored-roster.ts'
+import { movedTo, rosterOf } from '../../../../src/groups/people/records/membership.ts'
 import { listingAt, Register } from '../../../../src/groups/people/formats/register.ts'
 import { movedAside } from '../../../../src/groups/people/records/set-aside.ts'
 import { hasSetAsideEdits } from '../../../../src/groups/people/edits/unsent-edits.ts'
@@ -370,6 +371,41 @@ test('a file of format 1 is read as when it was written', async () => {
     { id: 'bed556363bbd13da6be0b6d97fdd7837', list: 'items', item: 'milk', text: '2 l' }
   ])
 })
+
+test('the optional fields of an edit and of a roster are read as they were written', async () => {
+  const { invite, ada, cy, remove } = await flat()
+  const text = readFileSync(new URL('edits-1.json', import.meta.url), 'utf8')
+  const flagged = text.replace('"mayHaveArrived"', '"isOfOthers":true,"hasUnsentFile":true,$&')
+  const edits = await decodeEdits({ ...invite, firstCluster: 'flat' }, new Blob([flagged]))
+  expect(edits).toMatchObject([{ isOfOthers: true, hasUnsentFile: true }])
+  await remove(cy)
+  const stored = '[{"writer":"0123456789abcdef","timeMs":1800000000000}]'
+  const roster = { ...rosterOf(ada.group), lastWrites: JSON.parse(stored) as unknown }
+  expect(parsedRoster(JSON.stringify(roster))?.lastWrites).toEqual([
+    { writer: '0123456789abcdef', timeMs: 1_800_000_000_000 }
+  ])
+})
+
+test.for(['demoted', 'removed'])(
+  "a %s person's edit stays listed while only her device has its photo",
+  async change => {
+    const { world, ada, cy, remove, unsent, read, accept, textsOf } = await story()
+    await world.visit(cy, 'photo')
+    await world.visit(cy, 'plain')
+    if (change === 'removed') await remove(cy)
+    else await world.settled(ada.person.setRole(ada.group.id, idOf(cy), 'viewer'))
+    // A simulated device has no files, so this stands for the browser's store of them.
+    const refersToPhoto = (value: Uint8Array) => new TextDecoder().decode(value) === 'photo'
+    Object.assign(cy.app.host, { unsentFileTest: async () => refersToPhoto })
+    await world.arrive(cy)
+    const { edits, file } = await unsent()
+    expect(itemsIn(edits)).toEqual(['photo'])
+    const handed = await inMemory(file)
+    expect(itemsIn(await read(handed))).toEqual(['photo'])
+    await accept(handed)
+    expect([await textsOf('photo'), await read(handed)]).toEqual([['photo'], []])
+  }
+)
 
 test.for([false, true])(
   "edits that an owner has accepted do not pass for a later removed person's own (crash: %s)",
