@@ -718,14 +718,18 @@ test('dynamesh start --files follows a new link, and restores the photos of an e
   expect(await lookAt(await device(next), 'tea', 'jam')).toEqual(['whole', 'whole'])
 })
 
-test('the unsent photo of a new viewer is set aside, and reaches the group through the owner', async () => {
+test.for(['unsent', 'sent'])('the unsent photo of a new viewer is set aside, and reaches the group through the owner (its entry is %s)', async entry => {
   const { ada, invite } = await founder((await newRelay()).url)
   await send(ada, 'receipt')
   const ben = await device(invite)
   await lookAt(ben, 'receipt')
   await sync(ben)
-  await ben.context().route('**/mailboxes/**', route => route.abort())
+  await ben.context().route(entry === 'sent' ? '**/albums/**' : '**/mailboxes/**', route => route.abort())
   await attachOffline(ben, 'late')
+  if (entry === 'sent') {
+    await ben.evaluate(() => filesTab.synced().then(peer => peer.stop()))
+    await ben.goto('about:blank')
+  }
   await ada.evaluate(
     async ({ id }) => {
       await using peer = await filesTab.synced()
@@ -740,6 +744,7 @@ test('the unsent photo of a new viewer is set aside, and reaches the group throu
     await groupOf(ada)
   )
   await ben.context().unrouteAll()
+  await ben.goto(ada.url())
   await sync(ben)
   await ben.reload()
   const viewed = await groupOf(ben)

@@ -117,7 +117,7 @@ test('after a removal an open page follows, and a first visit stores nothing of 
   expect(await sync(cy.page)).toMatchObject([
     { problem: expect.stringContaining('no longer') as string }
   ])
-  expect(await latest(cy.page)).toMatchObject({ isRemoved: true, invite })
+  expect(await latest(cy.page)).toMatchObject({ isRemoved: true, isReadOnly: true, invite })
 })
 
 test('no link gives a member another roster, or leads him back to an old relay', async () => {

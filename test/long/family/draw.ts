@@ -171,7 +171,10 @@ const turns: Readonly<Record<string, Turn>> = {
       family.pick(
         family.devices.filter(each => isOut(each) && isUpdated(each) && family.isOnlyDevice(each))
       ),
-    (family, device) => family.join(device)
+    (family, device) => {
+      device.hasSetAside ||= device.standing === 'removed'
+      family.join(device)
+    }
   ),
   saveDeviceLink: turnOf(
     3,

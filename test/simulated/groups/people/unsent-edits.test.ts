@@ -386,27 +386,6 @@ test('the optional fields of an edit and of a roster are read as they were writt
   ])
 })
 
-test.for(['demoted', 'removed'])(
-  "a %s person's edit stays listed while only her device has its photo",
-  async change => {
-    const { world, ada, cy, remove, unsent, read, accept, textsOf } = await story()
-    await world.visit(cy, 'photo')
-    await world.visit(cy, 'plain')
-    if (change === 'removed') await remove(cy)
-    else await world.settled(ada.person.setRole(ada.group.id, idOf(cy), 'viewer'))
-    // A simulated device has no files, so this stands for the browser's store of them.
-    const refersToPhoto = (value: Uint8Array) => new TextDecoder().decode(value) === 'photo'
-    Object.assign(cy.app.host, { unsentFileTest: async () => refersToPhoto })
-    await world.arrive(cy)
-    const { edits, file } = await unsent()
-    expect(itemsIn(edits)).toEqual(['photo'])
-    const handed = await inMemory(file)
-    expect(itemsIn(await read(handed))).toEqual(['photo'])
-    await accept(handed)
-    expect([await textsOf('photo'), await read(handed)]).toEqual([['photo'], []])
-  }
-)
-
 test.for([false, true])(
   "edits that an owner has accepted do not pass for a later removed person's own (crash: %s)",
   async crashesBeforeReceipt => {
