@@ -724,7 +724,7 @@ test.for(['unsent', 'sent'])('the unsent photo of a new viewer is set aside, and
   const ben = await device(invite)
   await lookAt(ben, 'receipt')
   await sync(ben)
-  await ben.context().route(entry === 'sent' ? '**/albums/**' : '**/mailboxes/**', route => route.abort())
+  await ben.context().route(entry === 'sent' ? /\/mailboxes\/\w+\/files/ : '**/mailboxes/**', route => route.abort())
   await attachOffline(ben, 'late')
   if (entry === 'sent') {
     await ben.evaluate(() => filesTab.synced().then(peer => peer.stop()))

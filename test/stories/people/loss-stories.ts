@@ -2,6 +2,7 @@
  * The story of a run with roles (`roles-run.ts`) in which the relays lose all their data around a
  * change. No acknowledged edit may then be on no device and in no list of unsent edits.
  */
+import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import { editCalls } from '../../../src/groups/people/edits/edit-calls.ts'
 import { changeRole, drawChange, makeChange } from './change-stories.ts'
 import { welcomeGuest } from './invitation-stories.ts'
@@ -51,6 +52,22 @@ async function emptyRelays(stage: RolesStage): Promise<void> {
 }
 
 /**
+ * No owner puts an expired invitation back, so the relay cannot say why it is worthless. It must
+ * still admit nobody. It then leaves the model, whose other checks ask for the reason.
+ */
+async function tryLostInvitations(stage: RolesStage): Promise<void> {
+  const { model, world } = stage
+  const stranger = world.newDevice()
+  const lost = model.invitations.filter(({ expiresAtMs }) => expiresAtMs <= stranger.clock.wallMs())
+  for (const invitation of lost) {
+    const accepted = world.settled(stranger.person.acceptInvitation(invitation.link))
+    if (await accepted.then(() => true, error => !isStoreError(error)))
+      stage.fail(`UNWANTED: the expired invitation of ${invitation.name} is not refused`)
+    model.invitations.splice(model.invitations.indexOf(invitation), 1)
+  }
+}
+
+/**
  * The relays are emptied after a change of any kind. Everybody has heard of the change by then, for
  * a relay that has lost a roster hides it until somebody who has it visits.
  */
@@ -62,6 +79,7 @@ export async function emptyAfterChange(stage: RolesStage): Promise<void> {
   await emptyRelays(stage)
   stage.record(`emptied the relays after ${change.name}`, stage.pick(stage.model.owners))
   await visitAll(stage)
+  await tryLostInvitations(stage)
 }
 
 /**
@@ -99,4 +117,5 @@ export async function emptyBeforeChange(stage: RolesStage): Promise<void> {
   }
   await world.closeAll(1000)
   await visitAll(stage)
+  await tryLostInvitations(stage)
 }
