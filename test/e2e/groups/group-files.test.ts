@@ -718,60 +718,67 @@ test('dynamesh start --files follows a new link, and restores the photos of an e
   expect(await lookAt(await device(next), 'tea', 'jam')).toEqual(['whole', 'whole'])
 })
 
-test.for(['unsent', 'sent'])('the unsent photo of a new viewer is set aside, and reaches the group through the owner (its entry is %s)', async entry => {
-  const { ada, invite } = await founder((await newRelay()).url)
-  await send(ada, 'receipt')
-  const ben = await device(invite)
-  await lookAt(ben, 'receipt')
-  await sync(ben)
-  await ben.context().route(entry === 'sent' ? /\/mailboxes\/\w+\/files/ : '**/mailboxes/**', route => route.abort())
-  await attachOffline(ben, 'late')
-  if (entry === 'sent') {
-    await ben.evaluate(() => filesTab.synced().then(peer => peer.stop()))
-    await ben.goto('about:blank')
-  }
-  await ada.evaluate(
-    async ({ id }) => {
-      await using peer = await filesTab.synced()
-      const people = filesTab.groups.people.of(peer)
-      await filesTab.until(
-        people,
-        known => known?.members.length === 2,
-        new AbortController().signal
+test.for(['unsent', 'sent'])(
+  'the unsent photo of a new viewer is set aside, and reaches the group through the owner (its entry is %s)',
+  async entry => {
+    const { ada, invite } = await founder((await newRelay()).url)
+    await send(ada, 'receipt')
+    const ben = await device(invite)
+    await lookAt(ben, 'receipt')
+    await sync(ben)
+    await ben
+      .context()
+      .route(entry === 'sent' ? /\/mailboxes\/\w+\/files/ : '**/mailboxes/**', route =>
+        route.abort()
       )
-      await filesTab.groups.people.setRole(id, people.snapshot()?.members[1]?.id ?? '', 'viewer')
-    },
-    await groupOf(ada)
-  )
-  await ben.context().unrouteAll()
-  await ben.goto(ada.url())
-  await sync(ben)
-  await ben.reload()
-  const viewed = await groupOf(ben)
-  expect(viewed).toMatchObject({ isReadOnly: true, hasUnsentEdits: true })
-  const forget = () => ben.evaluate(({ id }) => filesTab.groups.forget(id), viewed)
-  await expect(forget()).rejects.toThrow(/never got some edits/)
-  const bytes = await ben.evaluate(async ({ id }) => {
-    const { file } = await filesTab.groups.people.unsentEdits(id)
-    return [...new Uint8Array(await file.arrayBuffer())]
-  }, viewed)
-  const preview = await ada.evaluate(
-    async given => {
-      const file = new Blob([Uint8Array.from(given.bytes)])
-      const edits = await filesTab.groups.people.readEdits(given.id, file)
-      await filesTab.groups.people.acceptEdits(given.id, file)
-      return edits.map(({ list, item }) => `${list} ${item}`)
-    },
-    { id: (await groupOf(ada)).id, bytes }
-  )
-  expect(preview).toEqual(['photos late'])
-  expect(await sync(ada)).toEqual([])
-  expect(await lookAt(ben, 'late', 'receipt')).toEqual(['whole', 'whole'])
-  const left = await ben.evaluate(
-    async ({ id }) => (await filesTab.groups.people.unsentEdits(id)).edits,
-    viewed
-  )
-  expect(left).toEqual([])
-  expect(await groupOf(ben)).toMatchObject({ hasUnsentEdits: false })
-  await forget()
-})
+    await attachOffline(ben, 'late')
+    if (entry === 'sent') {
+      await ben.evaluate(() => filesTab.synced().then(peer => peer.stop()))
+      await ben.goto('about:blank')
+    }
+    await ada.evaluate(
+      async ({ id }) => {
+        await using peer = await filesTab.synced()
+        const people = filesTab.groups.people.of(peer)
+        await filesTab.until(
+          people,
+          known => known?.members.length === 2,
+          new AbortController().signal
+        )
+        await filesTab.groups.people.setRole(id, people.snapshot()?.members[1]?.id ?? '', 'viewer')
+      },
+      await groupOf(ada)
+    )
+    await ben.context().unrouteAll()
+    await ben.goto(ada.url())
+    await sync(ben)
+    await ben.reload()
+    const viewed = await groupOf(ben)
+    expect(viewed).toMatchObject({ isReadOnly: true, hasUnsentEdits: true })
+    const forget = () => ben.evaluate(({ id }) => filesTab.groups.forget(id), viewed)
+    await expect(forget()).rejects.toThrow(/never got some edits/)
+    const bytes = await ben.evaluate(async ({ id }) => {
+      const { file } = await filesTab.groups.people.unsentEdits(id)
+      return [...new Uint8Array(await file.arrayBuffer())]
+    }, viewed)
+    const preview = await ada.evaluate(
+      async given => {
+        const file = new Blob([Uint8Array.from(given.bytes)])
+        const edits = await filesTab.groups.people.readEdits(given.id, file)
+        await filesTab.groups.people.acceptEdits(given.id, file)
+        return edits.map(({ list, item }) => `${list} ${item}`)
+      },
+      { id: (await groupOf(ada)).id, bytes }
+    )
+    expect(preview).toEqual(['photos late'])
+    expect(await sync(ada)).toEqual([])
+    expect(await lookAt(ben, 'late', 'receipt')).toEqual(['whole', 'whole'])
+    const left = await ben.evaluate(
+      async ({ id }) => (await filesTab.groups.people.unsentEdits(id)).edits,
+      viewed
+    )
+    expect(left).toEqual([])
+    expect(await groupOf(ben)).toMatchObject({ hasUnsentEdits: false })
+    await forget()
+  }
+)

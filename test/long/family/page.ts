@@ -390,7 +390,10 @@ const calls = {
     const reader = new FileReader()
     reader.readAsDataURL(file)
     await new Promise(resolve => reader.addEventListener('load', resolve))
-    return { edits: edits.filter(({ isOwn }) => isOwn).map(unsentOf), file: reader.result as string }
+    return {
+      edits: edits.filter(({ isOwn }) => isOwn).map(unsentOf),
+      file: reader.result as string
+    }
   },
 
   discardEdits: async (): Promise<void> => groups.people.discardUnsentEdits((await group()).id),

@@ -61,7 +61,12 @@ async function tryLostInvitations(stage: RolesStage): Promise<void> {
   const lost = model.invitations.filter(({ expiresAtMs }) => expiresAtMs <= stranger.clock.wallMs())
   for (const invitation of lost) {
     const accepted = world.settled(stranger.person.acceptInvitation(invitation.link))
-    if (await accepted.then(() => true, error => !isStoreError(error)))
+    if (
+      await accepted.then(
+        () => true,
+        error => !isStoreError(error)
+      )
+    )
       stage.fail(`UNWANTED: the expired invitation of ${invitation.name} is not refused`)
     model.invitations.splice(model.invitations.indexOf(invitation), 1)
   }
@@ -72,7 +77,14 @@ async function tryLostInvitations(stage: RolesStage): Promise<void> {
  * a relay that has lost a roster hides it until somebody who has it visits.
  */
 export async function emptyAfterChange(stage: RolesStage): Promise<void> {
-  const change = stage.pick([changeRole, changeRole, handOver, welcomeGuest, lockOutThief, moveToNewRelay])
+  const change = stage.pick([
+    changeRole,
+    changeRole,
+    handOver,
+    welcomeGuest,
+    lockOutThief,
+    moveToNewRelay
+  ])
   await change(stage)
   await stage.world.closeAll(1000)
   await visitAll(stage)
@@ -112,7 +124,9 @@ export async function emptyBeforeChange(stage: RolesStage): Promise<void> {
     await world.visit(seen)
     const { edits } = await world.settled(editCalls(seen.app.host).unsentEdits(seen.group.id))
     if ((seen === written || !isRemoved(seen)) && !edits.some(({ text }) => text === item.text))
-      stage.fail(`VANISHED: ${target.name} does not list "${item.text}", which the relays have lost`)
+      stage.fail(
+        `VANISHED: ${target.name} does not list "${item.text}", which the relays have lost`
+      )
     stage.record('lost the right to write after the relays were emptied', target)
   }
   await world.closeAll(1000)

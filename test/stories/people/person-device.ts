@@ -176,7 +176,8 @@ export class PersonDevice {
         storage: invite.cluster,
         founder: this.founded.has(invite.firstCluster ?? invite.cluster)
       }),
-      createPeer: options => waitUnlessCrashed(0).then(() => this.storages.restart(this.#modifiable(options)))
+      createPeer: options =>
+        waitUnlessCrashed(0).then(() => this.storages.restart(this.#modifiable(options)))
     })
     return device
   }

@@ -392,7 +392,8 @@ export class DeviceGroups implements InnerGroups {
       // deleted. If the device has a separate record `atNewLink`, that record's storage is added to
       // the list, for the merge.
       const isBack = source === 'opened' && isShutOut(latest)
-      const movingFrom = isReadOnly(invite) || isBack ? afterSettingAside(latest) : afterLeaving(latest)
+      const movingFrom =
+        isReadOnly(invite) || isBack ? afterSettingAside(latest) : afterLeaving(latest)
       const arriving = { invite, movingFrom }
       return adjust({
         ...((isBack && this.#people?.abandon(latest)) || latest),

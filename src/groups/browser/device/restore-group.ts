@@ -63,9 +63,7 @@ export async function restoreGroupIn(
 /** A viewer cannot import, and what a removed person imports would reach nobody. */
 function editableGroupOf(cluster: string, all: readonly Group[]): Group | undefined {
   const isNamed = (origin: string): boolean => cluster === origin || cluster === aliasOf(origin)
-  const [group, ...others] = all.filter(
-    each => isNamed(originOf(each)) && !each.isReadOnly
-  )
+  const [group, ...others] = all.filter(each => isNamed(originOf(each)) && !each.isReadOnly)
   if (others.length === 0) return group
   // Two links of one origin may have different members, so the choice decides who gets the data.
   throw new StoreError(

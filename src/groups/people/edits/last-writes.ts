@@ -25,11 +25,16 @@ export async function lastWritesIn(peer: Peer): Promise<readonly PersonsLastWrit
   const times = new Map<string, number>()
   for (const { record } of (await retryIfLeaderCloses(() => replicaEntries(peer))).values())
     for (const { request, wallTime } of record.siblings)
-      times.set(writerOf(request), Math.max(times.get(writerOf(request)) ?? 0, wallTimeMs(wallTime)))
+      times.set(
+        writerOf(request),
+        Math.max(times.get(writerOf(request)) ?? 0, wallTimeMs(wallTime))
+      )
   const cards = (await allEntries(peer)).flatMap(({ siblings }) => siblings)
   return cards.flatMap(({ text, writerReplica: writer }) => {
     const [card, timeMs] = [parsed(text, isCard), times.get(writer)]
-    return card && timeMs !== undefined ? { person: card.sameAs ?? card.person, writer, timeMs } : []
+    return card && timeMs !== undefined
+      ? { person: card.sameAs ?? card.person, writer, timeMs }
+      : []
   })
 }
 

@@ -209,7 +209,8 @@ function withEntry(known: KnownGroup, entry: KeyringGroup): KnownGroup {
  */
 function wasLeftBehind(group: KnownGroup, entry: KeyringGroup): boolean {
   const membership = membershipOf(group)
-  const isNewcomer = membership.former.length === 0 && !wasInvited(group) && mayBeUnknown(membership)
+  const isNewcomer =
+    membership.former.length === 0 && !wasInvited(group) && mayBeUnknown(membership)
   return isNewcomer && idsIn(entry).some(id => !idsIn(membership).includes(id))
 }
 

@@ -48,5 +48,7 @@ export function withAbandonedLinks(
   replaces: readonly string[] = rosterOf(group)?.replaces ?? []
 ): KnownGroup {
   const links = [linkIdOf(group.invite), ...replaces]
-  return withMembership(group, { abandoned: boundedUnion(links, membershipOf(group).abandoned ?? []) })
+  return withMembership(group, {
+    abandoned: boundedUnion(links, membershipOf(group).abandoned ?? [])
+  })
 }

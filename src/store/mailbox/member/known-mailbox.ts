@@ -17,12 +17,7 @@ import type { Run } from '../../engine/driver/run.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import type { Summary } from '../format/body.ts'
 import { segmentBytesOf } from '../../../relay-formats/listing.ts'
-import {
-  checkpointName,
-  checkpointRow,
-  noCheckpoint,
-  type Checkpoint
-} from './checkpoint.ts'
+import { checkpointName, checkpointRow, noCheckpoint, type Checkpoint } from './checkpoint.ts'
 import { Contents } from './contents.ts'
 import { decodeManifest, encodeManifest, type Manifest } from './manifest.ts'
 

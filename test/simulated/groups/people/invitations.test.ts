@@ -347,22 +347,24 @@ test('an open invitation keeps its relay from being switched off', async () => {
   expect(await missing()).toEqual([])
 })
 
-test.each([
-  { knows: 'has' },
-  { knows: 'has not' }
-])('a removed person who $knows heard of it comes back after the relay is off', async story => {
-  const { world, relay, ada, ben, cy, invite, accept, remove } = await inviting()
-  await world.add(await world.offline(cy), 'gin')
-  await world.closeAll(1000)
-  await remove(cy)
-  if (story.knows === 'has') await world.visit(cy)
-  await world.settled(ada.person.moveToRelays(ada.group.id, 'https://new.example'))
-  await world.visit(ben)
-  relay.isAway = true
-  await accept(await invite('Cy'), cy)
-  expect(cy.records.groups.map(({ invite }) => invite.cluster)).toEqual([ada.group.invite.cluster])
-  expect(await world.visit(ada)).toEqual(['tea'])
-})
+test.each([{ knows: 'has' }, { knows: 'has not' }])(
+  'a removed person who $knows heard of it comes back after the relay is off',
+  async story => {
+    const { world, relay, ada, ben, cy, invite, accept, remove } = await inviting()
+    await world.add(await world.offline(cy), 'gin')
+    await world.closeAll(1000)
+    await remove(cy)
+    if (story.knows === 'has') await world.visit(cy)
+    await world.settled(ada.person.moveToRelays(ada.group.id, 'https://new.example'))
+    await world.visit(ben)
+    relay.isAway = true
+    await accept(await invite('Cy'), cy)
+    expect(cy.records.groups.map(({ invite }) => invite.cluster)).toEqual([
+      ada.group.invite.cluster
+    ])
+    expect(await world.visit(ada)).toEqual(['tea'])
+  }
+)
 
 test('an owner who tries her own link does not use it up', async () => {
   const { world, ada, invite, accept } = await inviting()

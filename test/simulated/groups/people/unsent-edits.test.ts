@@ -433,11 +433,7 @@ test('only her own edits are listed, whoever has a card and whatever the request
   cy.records.groups = [movedAside(cy.group, ada.group.invite)]
   await world.offline(cy)
   const setAside = cy.group.setAsideEdits?.map(each => shownEdit(each)) ?? []
-  expect(itemsIn(setAside.filter(({ isOwn }) => isOwn)).toSorted()).toEqual([
-    'eggs',
-    'jam',
-    'milk'
-  ])
+  expect(itemsIn(setAside.filter(({ isOwn }) => isOwn)).toSorted()).toEqual(['eggs', 'jam', 'milk'])
   await world.closeAll(1000)
   await world.visit(cy)
   expect((await unsent()).edits).toHaveLength(3)
