@@ -1,6 +1,7 @@
 /** A backup that is restored in a group with people. */
 import { expect, test } from 'vitest'
 import type { PersonDevice } from '../../../stories/people/person-device.ts'
+import type { Peer } from '../../../../src/store/api/peer.ts'
 import { flat, idOf } from './flat.ts'
 
 const wish = { name: 'Gran', page: 'https://app.example' }
@@ -14,10 +15,17 @@ async function story() {
     ...group,
     /** Resolves to a function that restores Ada's present data on a device, as `restoreGroup` does. */
     async backUp() {
-      const chunks = await world.settled(Array.fromAsync((await world.arrive(ada)).export()))
+      const chunks: Uint8Array<ArrayBuffer>[] = []
+      const save = async (peer: Peer) => {
+        for await (const chunk of peer.export()) chunks.push(chunk)
+      }
+      await world.settled(save(await world.arrive(ada)))
+      async function* saved() {
+        yield* chunks
+      }
       return async (device: PersonDevice) => {
         const peer = await world.arrive(device)
-        await world.settled(peer.import(ReadableStream.from(chunks), { stale: 'merge' }))
+        await world.settled(peer.import(saved(), { stale: 'merge' }))
         await world.cluster.run(1000)
       }
     }
