@@ -27,9 +27,9 @@ export const roleBugs: readonly PlantedBug[] = [
     name: 'owners-key-is-a-persons-key',
     breaks: 'all owners are one person, and a former owner keeps their key',
     file: 'groups/people/rosters/roster-sync.ts',
-    find: 'const moved = withLinkState(movedTo(renewed, invite), { roster, signer })',
+    find: 'const moved = withLinkState(move(renewed, invite), { roster, signer })',
     replace:
-      'const arrived = withLinkState(movedTo(renewed, invite), { roster, signer })\n    const shared = roster.format === 2 ? ownersKeyOf(arrived) : undefined\n    const moved = withMembership(arrived, { keys: shared ? [...keys, shared] : keys })',
+      'const arrived = withLinkState(move(renewed, invite), { roster, signer })\n    const shared = roster.format === 2 ? ownersKeyOf(arrived) : undefined\n    const moved = withMembership(arrived, { keys: shared ? [...keys, shared] : keys })',
     roles: true,
     check: 'OUTDATED'
   },
@@ -176,8 +176,8 @@ export const roleBugs: readonly PlantedBug[] = [
     name: 'removed-person-is-told-nothing',
     breaks: "a removed person's unsent edits are not listed",
     file: 'groups/people/edits/unsent-edits.ts',
-    find: 'isRemoved ? await retryIfLeaderCloses(() => editsIn(peer)) : []',
-    replace: '[] as const',
+    find: 'await retryIfLeaderCloses(() => editsIn(host, peer, storageLinkOf(group), lastWrites))',
+    replace: '(void lastWrites, [] as const)',
     foundBy: 'simulated/groups/people/unsent-edits.test.ts'
   },
   {

@@ -64,7 +64,7 @@ async function tryLostInvitations(stage: RolesStage): Promise<void> {
     if (
       await accepted.then(
         () => true,
-        error => !isStoreError(error)
+        (error: unknown) => !isStoreError(error)
       )
     )
       stage.fail(`UNWANTED: the expired invitation of ${invitation.name} is not refused`)
