@@ -108,7 +108,8 @@ export async function draftOf(
   // the key of her former id, so no link is sealed for that id.
   const formerIds = new Set(planned.flatMap(person => person.formerIds ?? []))
   const people = planned.filter(({ id }) => !formerIds.has(id))
-  const keepsKey = !isOwnersKeyPersonal(group) && parents.every(each => hasSameOwners(each, people))
+  const keepsKey =
+    !isOwnersKeyPersonal(group) && parents.every(each => hasSameOwners(each, people, invitations))
   const keptKey = keepsKey ? ownersKeyOf(group) : undefined
   const ownersKey = keptKey ?? newKeyPair(environment)
   const invite = { ...nextLink(group.invite, environment), relays, roster: ownersKey.id }
@@ -181,12 +182,21 @@ export function personEntryOf(
 }
 
 /**
- * True if exactly the people who may know this roster's owners' key are the next owners. An invited
- * owner may know it, from an amendment that the relay has lost and this device has never seen.
+ * True if exactly the people who may know this roster's owners' key are the next owners. If an
+ * owner's invitation ends with this change, its guest may know the key, from an amendment that the
+ * relay has lost and this device has never seen.
  */
-function hasSameOwners(roster: Roster, next: readonly ListedPerson[]): boolean {
-  const awaitsOwner = roster.invitations.some(each => isOpen(each) && each.role === 'owner')
-  if (awaitsOwner || hasMakerSteppedDown(roster)) return false
+function hasSameOwners(
+  roster: Roster,
+  next: readonly ListedPerson[],
+  invitations: Plan['invitations']
+): boolean {
+  const staysOpen = (id: string): boolean =>
+    invitations.some(each => each.id === id && isOpen(each))
+  const endsOwnersInvitation = roster.invitations.some(
+    each => each.role === 'owner' && isOpen(each) && !staysOpen(each.id)
+  )
+  if (endsOwnersInvitation || hasMakerSteppedDown(roster)) return false
   return ownersIn(roster).toSorted().join() === ownerIdsOf(next).toSorted().join()
 }
 
