@@ -224,3 +224,21 @@ test("an owner's open page sees a member's lockout arrive, and grants it", long,
   await sync(phone.page)
   expect((await latest(phone.page)).isRemoved).toBe(true)
 })
+
+test("a lockout runs one peer in somebody else's group, and one for each link of her own", async () => {
+  const ada = await deviceOf('Ada')
+  const { invite } = await create(ada)
+  await visit(ada, 'tea')
+  const { page: ben } = await member('Ben', invite)
+  const joined = await latest(ben)
+  const owned = await create(ben, 'Diary')
+  await visit(ben, 'ink')
+  await ben.reload()
+  const startsIn = ({ id }: Group) =>
+    ben.evaluate(given => peopleTab.startedGroups.filter(each => each === given).length, id)
+  await ben.evaluate(() => peopleTab.groups.people.lockOut())
+  expect([await startsIn(joined), await startsIn(owned)]).toEqual([1, 2])
+  // While the request waits, a visit renews it with the page's own peer.
+  await ben.evaluate(id => peopleTab.visit(id, 'milk'), joined.id)
+  expect(await startsIn(joined)).toBe(2)
+})

@@ -2,9 +2,24 @@
 import { text, type Peer } from '../../../../src/entry/browser-split.ts'
 import { people } from '../../../../src/entry/groups-people.ts'
 import { openGroups, type Groups } from '../../../../src/entry/groups.ts'
+import type { AttachablePeople } from '../../../../src/groups/browser/device/people-hooks.ts'
 import { until } from '../../../../src/store/support/live.ts'
 
-const groups = openGroups({ people })
+/** Has a group's id once for each start of its peer. */
+const startedGroups: string[] = []
+const countingPeople: AttachablePeople = {
+  feature: 'people',
+  attach: dependencies => {
+    const hooks = (people as AttachablePeople).attach(dependencies)
+    const prepareStart = hooks.prepareStart.bind(hooks)
+    hooks.prepareStart = record => {
+      startedGroups.push(record.id)
+      return prepareStart(record)
+    }
+    return hooks
+  }
+}
+const groups = openGroups({ people: countingPeople })
 const itemsOf = (peer: Peer) => peer.collection('items', { of: text() })
 const never = new AbortController().signal
 
@@ -44,7 +59,7 @@ function forgeSignatures(mailboxId: string | undefined): void {
   }
 }
 
-const tab = { forgeSignatures, groups, withoutPeople: openGroups(), itemsOf, synced, visit }
+const tab = { forgeSignatures, groups, withoutPeople: openGroups(), itemsOf, startedGroups, synced, visit }
 
 declare global {
   const peopleTab: typeof tab

@@ -1,0 +1,185 @@
+/** A lockout reaches the groups that only the lost phone has, also if it began offline or crashed. */
+import { expect, test } from 'vitest'
+import { PeopleWorld, visitMs } from '../../../stories/people/people-world.ts'
+import type { PersonDevice } from '../../../stories/people/person-device.ts'
+import { newKeyPair } from '../../../../src/groups/people/keys/person-key.ts'
+import { lockoutCodeField } from '../../../../src/groups/people/lockouts/lockout.ts'
+import { linkIdOf } from '../../../../src/groups/people/formats/roster.ts'
+import type { KnownGroup } from '../../../../src/groups/people/records/host.ts'
+import {
+  membershipOf,
+  movedTo,
+  withMembership
+} from '../../../../src/groups/people/records/membership.ts'
+import { isRemoved, relayUrl } from './flat.ts'
+
+const otherUrl = 'https://other.example'
+
+/** Ada has "Home" on her phone and her laptop. Only her phone has "Diary", which Ben is in too. */
+async function diary(role: 'owner' | 'member', homeRelays = [relayUrl], diaryRelays = [relayUrl]) {
+  const world = new PeopleWorld('a diary')
+  const phone = await world.join('Ada', world.newInvite(homeRelays), 'owner')
+  const laptop = await world.link(phone)
+  await world.visit(laptop)
+  const home = phone.group
+  const invite = world.newInvite(diaryRelays)
+  const founder = role === 'member' ? await world.join('Ben', invite, 'owner') : undefined
+  // With two relays, the phone tells only the second one of "Diary".
+  world.relayAt(relayUrl).isAway = homeRelays.length > 1
+  phone.add(founder?.group.invite ?? invite, role)
+  phone.records.groups = [phone.records.groups[1] as KnownGroup, home]
+  await world.visit(phone)
+  await world.settled(phone.person.syncKeyring('always'))
+  await world.closeAll(1000)
+  const ben = founder ?? (await world.join('Ben', phone.group.invite))
+  const lockOut = () => world.settled(laptop.person.lockOut())
+  async function beginOffline(): Promise<void> {
+    for (const relay of world.relays.values()) relay.isAway = true
+    await expect(lockOut()).rejects.toMatchObject({ code: 'ERR_MAILBOX', outcome: 'indeterminate' })
+    await world.closeAll(1000)
+  }
+  async function expectPhoneOut(): Promise<void> {
+    await world.closeAll(1000)
+    expect(laptop.records.groups).toHaveLength(2)
+    if (role === 'member') {
+      await world.arrive(ben)
+      const { lockouts = [] } = await ben.people()
+      const { lockoutCode } = lockoutCodeField(laptop.records.groups[1] as KnownGroup)
+      expect(lockouts).toMatchObject([{ code: lockoutCode }])
+      await world.settled(ben.person.confirmLockout(ben.group.id, lockouts[0]?.id ?? ''))
+    }
+    await world.visit(ben, 'later')
+    expect([await world.visit(phone), isRemoved(phone)]).toEqual([[], true])
+    laptop.records.groups = laptop.records.groups.toReversed()
+    expect(await world.visit(laptop)).toEqual(['later'])
+    expect(laptop.records.person.unreadKeyrings).toBeUndefined()
+  }
+  /** The thief writes this record of his into the old keyring. */
+  async function plant(group: KnownGroup): Promise<void> {
+    phone.records.groups = [group]
+    await world.settled(phone.person.syncKeyring('always'))
+  }
+  return { world, phone, laptop, ben, home, lockOut, beginOffline, expectPhoneOut, plant }
+}
+
+test.each([
+  ['owner', 'a second call'],
+  ['owner', 'a visit of another group'],
+  ['member', 'a second call'],
+  ['member', 'a visit of another group']
+] as const)('an offline lockout reaches the group of its %s at %s', async (role, occasion) => {
+  const { world, laptop, lockOut, beginOffline, expectPhoneOut } = await diary(role)
+  await beginOffline()
+  if (occasion === 'a second call') expect(await lockOut()).toEqual({ unlockable: [] })
+  else await world.visit(laptop)
+  await expectPhoneOut()
+})
+
+test('a lockout names the relay that is away, and goes on when it is back', async () => {
+  const { world, laptop, lockOut, expectPhoneOut } = await diary(
+    'owner',
+    [relayUrl, otherUrl],
+    [otherUrl]
+  )
+  world.relayAt(otherUrl).isAway = true
+  // The phone could still meet a member of "Home" at the relay that lacks the new roster.
+  for (let call = 0; call < 2; call++)
+    await expect(lockOut()).rejects.toMatchObject({ outcome: 'indeterminate' })
+  await world.settled(laptop.person.moveToRelays(laptop.group.id, relayUrl).catch(() => undefined))
+  expect(await lockOut()).toEqual({ unlockable: [], unreadRelays: [otherUrl] })
+  await world.closeAll(1000)
+  await world.visit(laptop)
+  await expectPhoneOut()
+})
+
+test('a lockout at an emptied relay goes on once the phone has refilled its keyring', async () => {
+  const { world, phone, laptop, ben, lockOut, expectPhoneOut } = await diary('owner')
+  world.relayAt(relayUrl).restart(new Map())
+  expect(await lockOut()).toEqual({ unlockable: [], unreadRelays: [relayUrl] })
+  for (const device of [ben, phone, laptop]) await world.visit(device)
+  await expectPhoneOut()
+})
+
+test('a device without groups does not take an offline lockout for done', async () => {
+  const { laptop, beginOffline, lockOut } = await diary('owner')
+  laptop.records.groups = []
+  await beginOffline()
+  await lockOut()
+  expect(laptop.records.groups).toHaveLength(2)
+})
+
+/** Crashes the device after so many changes of its records. False if `work` ends before that. */
+async function crashIn(
+  world: PeopleWorld,
+  device: PersonDevice,
+  steps: number,
+  work: Promise<unknown>
+): Promise<boolean> {
+  const { records } = device
+  let [{ groups, person }, left, hasEnded] = [records, steps, false]
+  void work.then(() => (hasEnded = true))
+  await world.cluster.runUntil(() => {
+    if (groups !== records.groups || person !== records.person) left--
+    ;({ groups, person } = records)
+    return left === 0 || hasEnded
+  }, 15 * visitMs)
+  device.crash()
+  return left === 0
+}
+
+test.each(['owner', 'member'] as const)(
+  'an offline lockout reaches the group of its %s after a crash at any later step',
+  { timeout: 300_000 },
+  async role => {
+    for (let steps = 1, hasCrashed = true; hasCrashed; steps++) {
+      const { world, laptop, beginOffline, expectPhoneOut } = await diary(role)
+      await beginOffline()
+      hasCrashed = await crashIn(world, laptop, steps, laptop.person.lockOut())
+      await world.visit(laptop)
+      await expectPhoneOut()
+    }
+  }
+)
+
+test('a link that the thief plants after the lockout has begun gets no data, and is named', async () => {
+  const { world, laptop, home, lockOut, beginOffline, plant } = await diary('owner')
+  await world.add(await world.offline(laptop), 'unsent')
+  await beginOffline()
+  const roster = newKeyPair(laptop.app.host.environment).id
+  const invite = { ...world.newInvite([relayUrl]), roster }
+  await plant(movedTo(home, invite))
+  expect(await lockOut()).toEqual({ unlockable: [laptop.group.id] })
+  expect(await world.visit(laptop)).toEqual(['unsent'])
+  expect(JSON.stringify(laptop.records)).not.toContain(invite.secret)
+})
+
+test("a planted group that claims to replace one of hers gets none of that group's data", async () => {
+  const { world, phone, laptop, ben, lockOut, beginOffline, plant } = await diary('member')
+  await world.settled(laptop.person.syncKeyring('always'))
+  await beginOffline()
+  const { invite } = ben.group
+  const thiefs = phone.person.own({
+    id: 'thief',
+    name: '',
+    invite: world.newInvite([relayUrl]),
+    movingFrom: []
+  })
+  const replaced = [`${invite.roster} ${linkIdOf(invite)}`]
+  await plant(withMembership(thiefs, { replaced, former: [invite.cluster] }))
+  await lockOut()
+  await world.settled(laptop.person.syncKeyring('always'))
+  expect(laptop.records.groups[1]?.invite).toEqual(invite)
+})
+
+test('a key that only the phone has in a group of both is locked out too', async () => {
+  const { world, phone, laptop, ben, lockOut, beginOffline, expectPhoneOut } = await diary('member')
+  laptop.add(ben.group.invite)
+  await world.settled(laptop.app.open(laptop.records.groups[1]?.id ?? ''))
+  await world.cluster.run(visitMs)
+  await beginOffline()
+  await lockOut()
+  expect(membershipOf(laptop.records.groups[1] as KnownGroup).lockout?.strays).toEqual(
+    membershipOf(phone.group).keys
+  )
+  await expectPhoneOut()
+})
