@@ -128,6 +128,12 @@ export interface LockoutResult {
    * of his own into her list of groups, so that the lockout has missed the real group.
    */
   readonly unlockable: readonly string[]
+  /**
+   * The relays at which the lost device's list of groups could not be read. The lockout may have
+   * missed a group that only that device has, so each visit asks them again. The field is missing
+   * if there is none.
+   */
+  readonly unreadRelays?: readonly string[]
 }
 
 /** A write or a delete that a group never got. */
@@ -177,6 +183,11 @@ export interface LinkDeviceOptions {
    * device. `name` is what the maker calls herself, and proves nothing. Only `true` links the device.
    */
   readonly confirm: (maker: { readonly name: string }) => boolean | Promise<boolean>
+  /**
+   * Opens a link that a lockout has revoked. That is for a user whose thief has locked her out
+   * first. Ask her, after an error with `details.needsForce`. @default false
+   */
+  readonly force?: boolean | undefined
 }
 
 /** Options of `remove`, `setRole`, `handOver` and `moveToRelays`. */
@@ -267,7 +278,9 @@ export interface People {
    * opens a group, and at each `groups.sync()`. A group that one device forgets stays on the
    * others, which may have unsent edits. Until all have forgotten it, the device link restores it.
    *
-   * @throws StoreError `ERR_INVITE` if the link is cut short or damaged
+   * @throws StoreError `ERR_INVITE` if the link is cut short, damaged or revoked by a lockout.
+   * `ERR_MAILBOX` if its relay is away, and `ERR_NOT_FOUND` if the relay has nothing for it. The
+   * message names the cause, and is for the user
    * @example await groups.people.linkDevice(location.href, { confirm: () => confirm('Did you make this link?') })
    */
   linkDevice(link: string | URL, options: LinkDeviceOptions): Promise<boolean>

@@ -52,16 +52,18 @@ import {
 import { syncInvitations } from './invitations/invitation-sync.ts'
 import { awaitCardSent, isJoining, sendEarlyCard } from './joining.ts'
 import {
-  findKeyring,
   keyringRelays,
   mergeIntoDevice,
   syncKeyring
 } from './keyrings/keyring-sync.ts'
+import { findKeyring } from './keyrings/find-keyring.ts'
+import { keyringOf } from './keyrings/keyring.ts'
 import { forgottenMax, keyringsMax, type Keyring } from './keyrings/keyring-format.ts'
 import { awaitedKey } from './records/lockout-keys.ts'
 import { watchRequests } from './lockouts/lockout-watch.ts'
 import { confirming } from './lockouts/granting.ts'
-import { lockOut, pursueLockout } from './lockouts/lockout.ts'
+import { Lockouts } from './lockouts/lockout.ts'
+import { refuseRevokedLink } from './lockouts/revoked-link.ts'
 import {
   groupWithId,
   idsIn,
@@ -107,6 +109,7 @@ export interface PeerStart {
 
 export class DevicePerson {
   readonly #host: PeopleHost
+  readonly #lockouts: Lockouts
   readonly #keyringSyncs = new Mutex()
   readonly #claims = new Mutex()
   /** The keys of `#changes` and `#announcements` are the ids of groups. */
@@ -115,6 +118,7 @@ export class DevicePerson {
 
   constructor(host: PeopleHost) {
     this.#host = host
+    this.#lockouts = new Lockouts(host, (id, decide, force) => this.#change(id, { force }, decide))
   }
 
   /** Returns the gate that keeps the group's peer from syncing until its roster is checked. */
@@ -179,7 +183,7 @@ export class DevicePerson {
     mustHaveLink(group)
     if (isOwner(group) && invitationEntriesIn(rosterOf(group)).some(isOpen))
       await syncInvitations(this.#host, id, 'open')
-    if (awaitedKey(group) !== undefined) await this.#pursueLockout(id)
+    if (awaitedKey(group) !== undefined) await this.#lockouts.pursue(id)
     // Granting a lockout may have changed the link. That change has itself run the peer and done its
     // work, so the peer need not run again.
     if ((await groupWithId(this.#host, id)).invite.cluster !== group.invite.cluster) return false
@@ -205,7 +209,9 @@ export class DevicePerson {
     )
   }
 
-  syncKeyring(when: 'always' | 'if changed here'): Promise<void> {
+  /** Each visit syncs with `'always'`, so that also goes on with an unfinished lockout. */
+  async syncKeyring(when: 'always' | 'if changed here'): Promise<void> {
+    if (when === 'always') await this.#lockouts.resume()
     return this.#keyringSyncs.run(() => syncKeyring(this.#host, when))
   }
 
@@ -293,18 +299,25 @@ export class DevicePerson {
    */
   async linkDevice(link: string | URL, options: LinkDeviceOptions): Promise<boolean> {
     const host = this.#host
-    const reader = new OptionReader('linkDevice options', options, ['confirm'])
+    const reader = new OptionReader('linkDevice options', options, ['confirm', 'force'])
+    const isForced = reader.boolean('force', false)
     if (typeof reader.get('confirm') !== 'function')
       reader.problem('ERR_OPTIONS', 'confirm must be a function that asks the user')
     reader.finish()
     const address = readDeviceLink(link)
     if (address === undefined) return false
-    const isLinked = (await host.person.read()).keyrings.some(({ id }) => id === address.id)
+    const own = await host.person.read()
+    const isLinked = own.keyrings.some(({ id }) => id === address.id)
     const keyring = isLinked ? undefined : await findKeyring(host, address)
     if (keyring !== undefined) {
       refuseOldKeyring(await host.person.read(), address, keyring)
       const answer: unknown = await options.confirm({ name: keyring.name.text })
       if (answer !== true) return false
+    }
+    // A revoked link would give this device's groups to whoever has the lost phone.
+    if (!isForced)
+      await refuseRevokedLink(host, (keyring ?? keyringOf(own, await host.groups.read())).groups)
+    if (keyring !== undefined) {
       await host.person.update(person => withLinkedKeyring(person, address, keyring))
       await finishMove(host)
     }
@@ -382,8 +395,7 @@ export class DevicePerson {
   }
 
   async lockOut(options?: RosterChangeOptions): Promise<LockoutResult> {
-    const force = isForcedBy(options)
-    return lockOut(this.#host, (id, decide) => this.#change(id, { force }, decide))
+    return this.#lockouts.lockOut(isForcedBy(options))
   }
 
   async confirmLockout(
@@ -392,10 +404,6 @@ export class DevicePerson {
     options?: RosterChangeOptions
   ): Promise<void> {
     await this.#change(id, options, confirming(lockoutId))
-  }
-
-  #pursueLockout(id: string): Promise<void> {
-    return pursueLockout(this.#host, id, (each, decide) => this.#change(each, {}, decide))
   }
 
   async moveToRelays(
@@ -456,6 +464,7 @@ export class DevicePerson {
     // for such a change. That change does the owner's work and the cleanup by itself, so both are
     // skipped below.
     const isChanging = this.#changes.pending(group.id) > 0
+    const isLockingOut = this.#lockouts.isUnderWay(group.id)
     const afterCheck = async (): Promise<void> => {
       if (stopped.signal.aborted) return
       if (!isChanging) {
@@ -464,7 +473,7 @@ export class DevicePerson {
         visitForwards(host, await groupWithId(host, group.id), 'due').catch(
           warning('an earlier roster cannot be kept alive')
         )
-        await this.#pursueLockout(group.id).catch(warning('a lockout still waits'))
+        if (!isLockingOut) await this.#lockouts.pursue(group.id, peer).catch(warning('a lockout still waits'))
       }
       if (membershipOf(group).invitation)
         await keepClaim(host, group.id).catch(

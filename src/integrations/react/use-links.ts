@@ -3,7 +3,7 @@
  * link* is for everybody, an *invitation* for one person, and a *device link* for the user herself.
  */
 import { useEffect, useRef, useState, useSyncExternalStore } from 'react'
-import { StoreError } from '../../dynamo/core/errors.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { Group, Groups, GroupsWithPeople } from '../../groups/api/groups.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { inviteLink } from '../../store/engine/invite/invite.ts'
@@ -50,7 +50,10 @@ export interface LinkOpening {
   readonly replaced?: Group
   /** Why the link does not open. */
   readonly error?: Error
-  /** Answers the question. After an error, `true` tries again, and `false` gives up. */
+  /**
+   * Answers the question. After an error, `true` tries again, and `false` gives up. If the error has
+   * `details.needsForce`, as for a revoked device link, `true` opens the link anyway.
+   */
   readonly answer: (isAccepted: boolean) => void
 }
 
@@ -116,21 +119,22 @@ async function openUntilDone(groups: Groups, link: string, ask: Ask): Promise<Gr
   if (needsConsent && !(await ask({ question: kind }))) return undefined
   const confirmReplacement = (replaced: Group): Promise<boolean> =>
     ask({ question: 'replacement', replaced })
-  for (;;) {
+  for (let force = false; ;) {
     try {
       if (kind !== 'device') return await groups.join(link, { confirmReplacement })
-      await linkDevice(groups, link)
+      await linkDevice(groups, link, force)
       return undefined
     } catch (error) {
       if (!(await ask({ error: error as Error }))) return undefined
+      force ||= isStoreError(error) && error.details['needsForce'] === true
     }
   }
 }
 
-async function linkDevice(groups: Partial<GroupsWithPeople>, link: string): Promise<void> {
+async function linkDevice(groups: Partial<GroupsWithPeople>, link: string, force: boolean): Promise<void> {
   if (groups.people === undefined)
     throw new StoreError('ERR_OPTIONS', 'A device link needs the option people of openGroups.')
-  await groups.people.linkDevice(link, { confirm: () => true })
+  await groups.people.linkDevice(link, { confirm: () => true, force })
 }
 
 /** The value of `useShareLinks`. The links have the group's secret, so do not log them. */

@@ -12,7 +12,7 @@ import type { KnownGroup, PeopleHost } from '../../people/records/host.ts'
 import { keyBytesOf } from '../../people/keys/person-key.ts'
 import { realEnvironment } from '../../../store/support/environment.ts'
 import { reasonOf } from '../../../store/support/text.ts'
-import { newlyDroppedRelays } from '../device/dropped-relays.ts'
+import { droppedUrlsOf, newlyDroppedRelays } from '../device/dropped-relays.ts'
 import { hasSameLink, type GroupRecord } from '../device/group-records.ts'
 import type { PeopleDependencies } from '../device/people-hooks.ts'
 import { storedPerson } from './stored-person.ts'
@@ -27,6 +27,7 @@ export function browserHost(
     environment: realEnvironment,
     relays: options.relays === undefined ? undefined : [options.relays].flat(),
     newlyDroppedRelays: group => newlyDroppedRelays(group, options),
+    droppedRelays: group => droppedUrlsOf(group, options),
     folders: records.app.own,
     person: storedPerson(`${records.name}-person`, changed),
     groups: {

@@ -93,36 +93,6 @@ export function keyringRegisters(
 }
 
 /**
- * Reads the keyring of a device link. The link's own relays are asked first, because the relay of
- * some other group on this device would answer that it has nothing, and might answer sooner. Only
- * if that read fails are the relays of this device's groups asked too.
- */
-export async function findKeyring(host: PeopleHost, address: KeyringAddress): Promise<Keyring> {
-  const read = async (groups: readonly KnownGroup[]): Promise<Keyring> => {
-    const readings = await fromAnyRelay(
-      host.environment,
-      keyringRegisters(host, address, groups).map(register => register.read([]))
-    )
-    const [keyring] = readings.flatMap(({ document }) => document ?? [])
-    if (keyring !== undefined) return keyring
-    throw new StoreError(
-      'ERR_NOT_FOUND',
-      'The relay has nothing for this link. Open the app on a linked device, and try again.'
-    )
-  }
-  try {
-    return await read([])
-  } catch (error) {
-    const groups = await host.groups.read()
-    const named = keyringRelays(host, address, [])
-    if (keyringRelays(host, address, groups).length === named.length) throw error
-    return read(groups).catch(() => {
-      throw error
-    })
-  }
-}
-
-/**
  * Merges the keyrings of all relays, and changes nothing. Resolves to `undefined` if a relay does
  * not answer or if none has a keyring, because a group may then be missing from the result.
  */

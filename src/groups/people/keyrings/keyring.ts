@@ -83,6 +83,11 @@ export function entryFor(
   return entries.find(entry => isSameGroup(own, entry))
 }
 
+/** True if merging `entry` would move this device's `group` to the entry's link. */
+export function isAhead(entry: KeyringGroup, group: KnownGroup): boolean {
+  return mergeEntries(entryOf(group), entry).invite.cluster !== group.invite.cluster
+}
+
 function entryOf(group: KnownGroup): KeyringGroup {
   const { former, abandoned, label, link } = membershipOf(group)
   return {
@@ -177,7 +182,7 @@ export function withKeyring(
 /**
  * Merges a keyring's entry into this device's record. Returns `group` itself if nothing changes.
  */
-function withEntry(known: KnownGroup, entry: KeyringGroup): KnownGroup {
+export function withEntry(known: KnownGroup, entry: KeyringGroup): KnownGroup {
   const group = withLinkOfRemoved(known, entry)
   const both = mergeEntries(entryOf(group), entry)
   const { invite, former, abandoned, replaced, label, roster, folders } = both

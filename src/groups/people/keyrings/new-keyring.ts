@@ -24,10 +24,11 @@ import type {
   KeyringGroup,
   KnownGroup,
   OwnPerson,
-  PeopleHost
+  PeopleHost,
+  UnreadKeyring
 } from '../records/host.ts'
 import { entryFor } from './keyring.ts'
-import { isFromLockout, replacedKeyringsMax, type Keyring } from './keyring-format.ts'
+import { isFromLockout, keyringsMax, replacedKeyringsMax, type Keyring } from './keyring-format.ts'
 import { adoptedKeys, withNewKey } from '../records/lockout-keys.ts'
 import {
   membershipOf,
@@ -44,15 +45,21 @@ import { movedAside } from '../records/set-aside.ts'
 
 /**
  * Drops all keyrings for a new one, and begins a *lockout* in each group: the person gets a new key
- * there, which an owner is to list in place of her old ones.
+ * there, which an owner is to list in place of her old ones. The same write keeps what is `unread`
+ * of the dropped keyrings (`old-keyrings.ts`).
  */
-export async function startNewKeyring(host: PeopleHost): Promise<void> {
+export async function startNewKeyring(host: PeopleHost, unread: readonly UnreadKeyring[]): Promise<void> {
   const ofGroups = (await host.groups.read())[0]?.invite.relays
   await host.person.update(person => {
     const relays = host.relays ?? ofGroups ?? person.keyrings[0]?.relays
     if (relays === undefined) return person
     const address = { ...newKeyPair(host.environment), relays }
-    return { ...movingTo(person, address, []), unsharedKeyring: address.id }
+    const all = [...unread, ...(person.unreadKeyrings ?? [])].slice(0, 2 * keyringsMax)
+    return {
+      ...movingTo(person, address, []),
+      unsharedKeyring: address.id,
+      ...(all.length > 0 && { unreadKeyrings: all })
+    }
   })
   await finishMove(host)
 }
@@ -72,7 +79,8 @@ export function refuseOldKeyring(
   if (keyring.isFromLockout && !isReplaced) return
   throw new StoreError(
     'ERR_INVITE',
-    'A device that was locked out may have this link. Make a device link on this device, and open that on the other one.'
+    'A device that was locked out may have this link. Make a device link on this device, and open that on the other one.',
+    { details: { deviceLink: 'revoked' } }
   )
 }
 

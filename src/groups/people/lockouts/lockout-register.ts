@@ -74,10 +74,15 @@ export async function postRequest(
   )
 }
 
+/** Resolves to the requests at all relays that answer. Their signatures are not checked. */
+export function readRequests(host: PeopleHost, group: KnownGroup): Promise<Requests> {
+  return changeRequests(host, group, unchanged => unchanged)
+}
+
 /** Reads the requests for an owner, and stores those whose signatures hold. */
 export async function collectRequests(host: PeopleHost, group: KnownGroup): Promise<void> {
   const known = knownRequests(group)
-  const found = await changeRequests(host, group, unchanged => unchanged)
+  const found = await readRequests(host, group)
   const verified: LockoutRequest[] = []
   for (const request of found) {
     if ([...verified, ...known].some(each => hasSameJsonText(each, request))) continue

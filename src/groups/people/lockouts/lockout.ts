@@ -16,18 +16,24 @@
  *    (`granting.ts`).
  *
  * Until step 3 the phone stays in the group. This file is Ada's side: it begins the lockout, and
- * resumes it at each start of a group.
+ * resumes it at each visit. The phone may have groups that the tablet lacks, and the old keyring
+ * names them (`../keyrings/old-keyrings.ts`).
  *
  * Two helpers recur. `checkRoster` reads a group's rosters from the relays, and follows them to the
  * newest link. `finishMove` completes step 1 if it was interrupted after the keyring was replaced,
  * and before the groups got their keys.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 import type { LockoutResult } from '../../api/people.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
+import type { Peer } from '../../../store/api/peer.ts'
+import { KeyedMutex } from '../../../store/support/mutex.ts'
+import { atMost } from '../../../store/support/wait.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
-import { findKeyring, mergeIntoDevice } from '../keyrings/keyring-sync.ts'
+import { readBeforeDropping, readOldKeyrings } from '../keyrings/old-keyrings.ts'
+import { stragglerMsMax } from '../formats/register.ts'
 import { writeRequestMarker } from './lockout-watch.ts'
 import { afterRoster, awaitedKey, isLockable } from '../records/lockout-keys.ts'
 import { postRequest } from './lockout-register.ts'
@@ -38,7 +44,8 @@ import {
   membershipOf,
   ownIdIn,
   rosterOf,
-  updateGroup
+  updateGroup,
+  withMembership
 } from '../records/membership.ts'
 import { finishMove, startNewKeyring } from '../keyrings/new-keyring.ts'
 import type { KeyPair } from '../keys/person-key.ts'
@@ -50,60 +57,158 @@ import { hasUploaded } from '../rosters/link-cleanup.ts'
 import { planGranting } from './granting.ts'
 
 /** Commits an owner's decision as the next roster of the group with this id. */
-type Change = (id: string, decide: Decide) => Promise<void>
+type Change = (id: string, decide: Decide, isForced: boolean) => Promise<void>
 
-/**
- * Begins the lockout in all groups, and takes it as far as this person can without an owner. The
- * result names the groups that the lost device will stay in.
- */
-export async function lockOut(host: PeopleHost, change: Change): Promise<LockoutResult> {
-  const { keyrings, unsharedKeyring } = await host.person.read()
-  // `unsharedKeyring` names the keyring of a call that has failed halfway. A retry keeps that
-  // keyring and its new keys. Each request's code derives from its key, and Ada may have told an
-  // owner those codes already.
-  const isRetry = unsharedKeyring !== undefined && unsharedKeyring === keyrings[0]?.id
-  if (!isRetry) {
-    await fetchGroupsOfLostDevice(host)
-    await startNewKeyring(host)
+/** The lockouts of one device's person. */
+export class Lockouts {
+  readonly #host: PeopleHost
+  readonly #change: Change
+  /** The keys are the ids of groups. */
+  readonly #steps = new KeyedMutex<string>()
+
+  constructor(host: PeopleHost, change: Change) {
+    this.#host = host
+    this.#change = change
   }
-  const results = await Promise.allSettled(
-    (await host.groups.read()).map(async ({ id }) => {
-      await checkRoster(host, id)
-      await pursueLockout(host, id, change)
-      return (await keepsLostDevice(host, await groupWithId(host, id))) ? [id] : []
-    })
-  )
-  const unlockable = results.flatMap(result => {
-    if (result.status === 'rejected') throw unfinishedError(result.reason)
-    return result.value
-  })
-  await host.person.update(person => ({ ...person, unsharedKeyring: undefined }))
-  return { unlockable }
-}
 
-/**
- * Reads the old keyrings a last time. The phone may have groups that the tablet lacks: Ada may have
- * joined one on her phone alone, or have deleted (*forgotten*) one from her tablet. The phone must
- * be locked out of those groups too. The thief can overwrite a keyring with nonsense, so a failed
- * read does not stop the lockout.
- */
-async function fetchGroupsOfLostDevice(host: PeopleHost): Promise<void> {
-  await finishMove(host)
-  // `declined` keeps the groups that this device has forgotten from coming back out of a keyring.
-  // It is emptied, so that the merge brings them back, and the lockout reaches them.
-  const { keyrings } = await host.person.update(person => ({ ...person, declined: [] }))
-  await Promise.all(
-    keyrings.map(address =>
-      findKeyring(host, address)
-        .then(keyring => mergeIntoDevice(host, address, keyring))
-        .catch((error: unknown) => host.warn('the lost device may have further groups', error))
+  /**
+   * Begins the lockout in all groups, and takes it as far as this person can without an owner. The
+   * result names the groups that the lost device will stay in.
+   */
+  async lockOut(isForced: boolean): Promise<LockoutResult> {
+    const host = this.#host
+    const { keyrings, unsharedKeyring } = await host.person.read()
+    // `unsharedKeyring` names the keyring of a call that has failed halfway. A retry keeps that
+    // keyring and its new keys. Each request's code derives from its key, and Ada may have told an
+    // owner those codes already.
+    const isRetry = unsharedKeyring !== undefined && unsharedKeyring === keyrings[0]?.id
+    if (!isRetry) await startNewKeyring(host, await readBeforeDropping(host))
+    try {
+      // The thief may be racing her, so the known groups do not wait for a relay that is away.
+      const [reading] = await Promise.allSettled([
+        readOldKeyrings(host),
+        this.#takeDueSteps(isForced)
+      ])
+      await this.#takeDueSteps(isForced)
+      if (reading.status === 'rejected') throw reading.reason
+      return await this.#result()
+    } catch (error) {
+      throw unfinishedError(error)
+    }
+  }
+
+  /**
+   * Goes on with a lockout that began offline or was interrupted, in all groups. It makes no request
+   * if there is none, and never rejects.
+   */
+  async resume(): Promise<void> {
+    const host = this.#host
+    const warn = (error: unknown): void => host.warn('a lockout is not finished yet', error)
+    const reading = readOldKeyrings(host)
+      .catch(warn)
+      .then(() => this.#takeDueSteps(false))
+      .catch(warn)
+    // A relay may be gone for good, and must not hold up each visit.
+    await atMost(host.environment, stragglerMsMax, reading)
+    await this.#takeDueSteps(false).catch(warn)
+  }
+
+  /**
+   * Repeats her step in one group, since the thief may have erased her request. Call it after
+   * `checkRoster`. Give it the group's `peer` if one is running: a step that started a peer would
+   * make that one repeat the step, and so on without end.
+   */
+  pursue(id: string, peer?: Peer): Promise<void> {
+    return this.#steps.run(id, () => this.#step(id, false, peer))
+  }
+
+  /** True while a step runs in this group, so that a peer which starts now may be that step's. */
+  isUnderWay(id: string): boolean {
+    return this.#steps.pending(id) > 0
+  }
+
+  async #result(): Promise<LockoutResult> {
+    const host = this.#host
+    const groups = await host.groups.read()
+    const kept = await Promise.all(groups.map(group => keepsLostDevice(host, group)))
+    const unlockable = groups.filter((_, index) => kept[index]).map(({ id }) => id)
+    // While a keyring is unread, a further call is a retry.
+    const { unreadKeyrings } = await host.person.update(person =>
+      person.unreadKeyrings ? person : { ...person, unsharedKeyring: undefined }
     )
-  )
+    const unreadRelays = [...new Set(unreadKeyrings?.flatMap(({ relays }) => relays))]
+    return { unlockable, ...(unreadRelays.length > 0 && { unreadRelays }) }
+  }
+
+  async #takeDueSteps(isForced: boolean): Promise<void> {
+    await finishMove(this.#host)
+    const due = (await this.#host.groups.read()).filter(isDue)
+    const steps = due.map(({ id }) => this.#takeDueStep(id, isForced))
+    await Promise.allSettled(steps)
+    await Promise.all(steps)
+  }
+
+  #takeDueStep(id: string, isForced: boolean): Promise<void> {
+    const host = this.#host
+    return this.#steps.run(id, async () => {
+      // A step that ran meanwhile may have done the work.
+      if (!isDue(await groupWithId(host, id))) return
+      const { group: before } = await checkRoster(host, id)
+      await this.#step(id, isForced)
+      let group = await groupWithId(host, id)
+      if (isOwner(group)) {
+        // Her roster may be from an earlier attempt, and at one relay only. The phone could still
+        // meet a member at the other. This check sends the roster there.
+        const check = await checkRoster(host, id)
+        group = check.group
+        if (check.readings.length < (host.relays ?? group.invite.relays).length)
+          throw new StoreError('ERR_MAILBOX', 'A relay has not taken the roster.')
+      }
+      // An old keyring may have shown a further key meanwhile, which needs another step.
+      const isDone = (latest: KnownGroup): boolean =>
+        awaitedKey(latest) === undefined ||
+        hasSameJsonText(membershipOf(latest).lockout, membershipOf(before).lockout)
+      await updateGroup(host, group, latest =>
+        isDone(latest) ? withMembership(latest, { isLockoutDue: undefined }) : latest
+      )
+    })
+  }
+
+  /** Takes the next step in one group, if a lockout waits there. It is idempotent. */
+  async #step(id: string, isForced: boolean, running?: Peer): Promise<void> {
+    const host = this.#host
+    await finishMove(host)
+    let group = await groupWithId(host, id)
+    if (awaitedKey(group) === undefined) return
+    // An owner may have granted the lockout already. Ada's laptop may then have got the new link
+    // from her keyring, without following the roster, and still have the old keys. `afterRoster`
+    // deletes them, which ends the lockout there.
+    await updateGroup(host, group, latest => afterRoster(latest, rosterOf(latest), host.environment))
+    group = await groupWithId(host, id)
+    const key = awaitedKey(group)
+    if (key === undefined || membershipOf(group).link.isRemoved) return
+    if (isOwner(group)) return this.#change(id, lockingOutSelf, isForced)
+    await postRequest(host, group, signedRequest(key, oldKeysOf(group)))
+    // A member also writes a marker into the group's data, which tells an owner's page to read the
+    // requests (`lockout-watch.ts`). A viewer cannot write, and is found by polling.
+    if (isReadOnly(group.invite)) return
+    if (running !== undefined) return writeRequestMarker(running, group)
+    await host.during(id, async peer => {
+      await writeRequestMarker(peer, group)
+      if (!(await hasUploaded(host, peer)) && peer.group().snapshot().mailbox === 'away')
+        throw new StoreError('ERR_MAILBOX', 'The relay is away, so no owner knows of the request.')
+    })
+  }
+}
+
+function isDue(group: KnownGroup): boolean {
+  return membershipOf(group).isLockoutDue === true
 }
 
 /**
- * True if the lockout cannot get the lost device out of this group. There are three such cases:
+ * True if the lockout cannot get the lost device out of this group. There are four such cases:
  *
+ * - The phone is at a later link, to which no roster leads this device (`Membership.lostLink`).
  * - The thief has led this device to a link of his own, so the lockout has missed the real group.
  * - The group has no owner, or Ada has merely opened its read-only link, and so is in no roster
  *   (`isLockable`).
@@ -111,10 +216,12 @@ async function fetchGroupsOfLostDevice(host: PeopleHost): Promise<void> {
  *   Ada's place, with her keys as its former ids.
  */
 async function keepsLostDevice(host: PeopleHost, group: KnownGroup): Promise<boolean> {
-  const { keys, link } = membershipOf(group)
+  const { keys, link, lostLink } = membershipOf(group)
+  const reached = [linkIdOf(group.invite), ...(rosterOf(group)?.replaces ?? [])]
+  if (lostLink !== undefined && !reached.includes(lostLink)) return true
   if (await isAtUnannouncedLink(host, group)) return true
   if (!link.isRemoved) return !isLockable(group)
-  // The third case: a roster has replaced the link, and has no new link for Ada. If it lists one of
+  // The last case: a roster has replaced the link, and has no new link for Ada. If it lists one of
   // her keys as somebody's former id, the thief has taken her place.
   const { roster } = (await newestRoster(host, group)) ?? {}
   return keys.some(({ id }) => formerIdsIn(roster).includes(id))
@@ -150,7 +257,7 @@ async function isAtUnannouncedLink(host: PeopleHost, group: KnownGroup): Promise
 function unfinishedError(cause: unknown): StoreError {
   return new StoreError(
     'ERR_MAILBOX',
-    `The lockout has begun, and each group with a lockoutCode goes on with it at its next visit. ${reasonOf(cause)}`,
+    `The lockout has begun, but has not reached all groups. It goes on at each visit, or try again. ${reasonOf(cause)}`,
     {
       cause,
       outcome: 'indeterminate',
@@ -163,32 +270,6 @@ function unfinishedError(cause: unknown): StoreError {
 export function lockoutCodeField(group: KnownGroup): { readonly lockoutCode?: string } {
   const key = awaitedKey(group)
   return key === undefined ? {} : { lockoutCode: codeOf(key.id) }
-}
-
-/**
- * Takes the next step of this person's lockout in one group, if a lockout waits there. It is
- * idempotent. Call it after `checkRoster`.
- */
-export async function pursueLockout(host: PeopleHost, id: string, change: Change): Promise<void> {
-  await finishMove(host)
-  let group = await groupWithId(host, id)
-  if (awaitedKey(group) === undefined) return
-  // An owner may have granted the lockout already. Ada's laptop may then have got the new link from
-  // her keyring, without following the roster, and still have the old keys. `afterRoster` deletes
-  // them, which ends the lockout there.
-  await updateGroup(host, group, latest => afterRoster(latest, rosterOf(latest), host.environment))
-  group = await groupWithId(host, id)
-  const key = awaitedKey(group)
-  if (key === undefined || membershipOf(group).link.isRemoved) return
-  if (isOwner(group)) return change(id, lockingOutSelf)
-  await postRequest(host, group, signedRequest(key, oldKeysOf(group)))
-  // A member also writes a marker into the group's data, which tells an owner's page to read the
-  // requests (`lockout-watch.ts`). A viewer cannot write, and is found by polling.
-  if (isReadOnly(group.invite)) return
-  await host.during(id, async peer => {
-    await writeRequestMarker(peer, group)
-    await hasUploaded(host, peer)
-  })
 }
 
 /**

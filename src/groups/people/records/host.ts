@@ -40,6 +40,8 @@ export interface PeopleHost {
   readonly relays: readonly string[] | undefined
   /** The relays that have left `relays` since this device last synced the group. @default none */
   readonly newlyDroppedRelays?: (group: KnownGroup) => readonly string[]
+  /** The relays that have left `relays`, and that this device still reads. @default none */
+  readonly droppedRelays?: (group: KnownGroup) => readonly string[]
   /**
    * The apps of an origin that have no name share one person. So this has the groups of them all:
    * her keyring and her lockout must leave none out.
@@ -139,6 +141,16 @@ export interface Membership {
   readonly keys: readonly KeyPair[]
   /** Is set while a lockout of hers waits for a roster (`lockout-keys.ts`). */
   readonly lockout?: WaitingLockout | undefined
+  /**
+   * Is set until this device has done its part of a lockout here: her request is posted, or each
+   * relay has her roster. Until then a visit of any group goes on with it.
+   */
+  readonly isLockoutDue?: true | undefined
+  /**
+   * The id of a later link at which the lost device has this group, by a keyring that was read after
+   * the lockout had begun. Unless the rosters lead there, the lockout has missed that link.
+   */
+  readonly lostLink?: string | undefined
   /** The ids of the keys that a lockout has replaced. */
   readonly retired?: readonly string[] | undefined
   /**
@@ -315,6 +327,12 @@ export interface KeyringAddress extends KeyPair {
   readonly replaces?: readonly string[] | undefined
 }
 
+/** A keyring that a lockout has dropped, with the `relays` at which it has yet to be read. */
+export interface UnreadKeyring extends KeyringAddress {
+  /** True once some relay has given the keyring. */
+  readonly isFound: boolean
+}
+
 /** The *entry* of one group in a keyring. */
 export interface KeyringGroup extends Pick<
   Membership,
@@ -377,6 +395,8 @@ export interface OwnPerson {
    * device, so making one clears this field.
    */
   readonly unsharedKeyring?: string | undefined
+  /** These may list further groups of a lost device (`../keyrings/old-keyrings.ts`). */
+  readonly unreadKeyrings?: readonly UnreadKeyring[] | undefined
   /**
    * The checkpoint of the last sync of the keyring. `hash` is that of the keyring's content as this
    * device had it then, and `seen` names the segments that the relays had. While the device's

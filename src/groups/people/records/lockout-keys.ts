@@ -56,7 +56,9 @@ export function withNewKey(group: KnownGroup, random: Randomness): KnownGroup {
     keys: unionById(keys, lockout?.newKeys ?? [], Infinity)
       .filter(isGenuine)
       .slice(0, keysMax),
-    lockout: { newKeys: [newKeyPair(random)], strays: lockout?.strays.filter(isGenuine) ?? [] }
+    lockout: { newKeys: [newKeyPair(random)], strays: lockout?.strays.filter(isGenuine) ?? [] },
+    isLockoutDue: true,
+    lostLink: undefined
   })
 }
 

@@ -229,6 +229,7 @@ export function withGroup(
       former: boundedUnion(kept.former, arriving.former),
       replaced: boundedUnion(kept.replaced, arriving.replaced),
       ...(arriving.ledFrom && { ledFrom: arriving.ledFrom }),
+      ...(arriving.isLockoutDue && { isLockoutDue: true }),
       logs: kept.logs.length > 0 ? kept.logs : arriving.logs,
       mergedIds: boundedUnion([twin.id, ...kept.mergedIds], arriving.mergedIds),
       erasing: [...kept.erasing, ...arriving.erasing]

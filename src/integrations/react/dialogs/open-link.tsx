@@ -31,6 +31,7 @@ export function LinkOpener({ link, home, onDone }: LinkOpenerProps): ReactNode {
   const { question, replaced, error, answer } = useLinkOpening(groups, link, onDone)
   // A link that is damaged, used or withdrawn stays that way, so it gets no "Try again".
   const isFinal = isStoreError(error) && error.code === 'ERR_INVITE'
+  const needsForce = isStoreError(error) && error.details['needsForce'] === true
   if (error)
     return (
       <section className='notice'>
@@ -38,6 +39,7 @@ export function LinkOpener({ link, home, onDone }: LinkOpenerProps): ReactNode {
         <h3>{words.linkFailed}</h3>
         <p role='alert'>{words.linkError(error)}</p>
         {!isFinal && <button onClick={() => answer(true)}>{words.tryAgain}</button>}
+        {needsForce && <button className='danger' onClick={() => answer(true)}>{words.openRevokedLink}</button>}
         <a href={home}>{words.home}</a>
       </section>
     )

@@ -27,16 +27,16 @@ export function ProfileDialog({ onWarning, onClose }: ProfileProps): ReactNode {
   const all = useGroups(groups) ?? []
   const [link, setLink] = useState<string>()
   const [isConfirmingLockout, setConfirmingLockout] = useState(false)
-  const [isLockedOut, setLockedOut] = useState(false)
+  const [outcome, setOutcome] = useState<string>()
   const showLink = () => groups.people.deviceLink(page).then(setLink)
   const lockOut: Change = async options => {
     // `unlockable` has the ids of the groups that the phone can *not* be locked out of. A group
     // that only an app in another folder shows is not in `all`, and needs the warning too.
-    const { unlockable } = await groups.people.lockOut(options)
+    const { unlockable, unreadRelays } = await groups.people.lockOut(options)
     const stillOpenToPhone = unlockable.map(id => all.find(each => each.id === id) ?? { name: '' })
     if (stillOpenToPhone.length > 0)
       onWarning(words.notLockedOut(stillOpenToPhone.map(words.groupName)))
-    setLockedOut(true)
+    setOutcome(unreadRelays ? `${words.mayHaveMissed} ${words.lockedOut}` : words.lockedOut)
   }
   if (isConfirmingLockout)
     return (
@@ -64,7 +64,7 @@ export function ProfileDialog({ onWarning, onClose }: ProfileProps): ReactNode {
       <button className='danger' onClick={() => setConfirmingLockout(true)}>
         {words.lostPhone}
       </button>
-      {isLockedOut && <p role='status'>{words.lockedOut}</p>}
+      {outcome && <p role='status'>{outcome}</p>}
       {all.map(group => (
         <LockoutCode key={group.id} group={group} />
       ))}

@@ -166,6 +166,7 @@ const lockoutWords = (group: string, groups: string) => ({
   lockedOut: `Your lost phone is out of the ${groups} that you own. Save a new link from “Link a device”.`,
   notLockedOut: (groupNames: readonly string[]) =>
     `The lost phone keeps ${groupNames.join(', ')}, until somebody replaces the link there.`,
+  mayHaveMissed: `The lost phone may still be in ${groups} that only it has. This app keeps looking for them whenever you open it.`,
   tellCode: (groupName: string) =>
     `“${groupName}” waits for an owner to lock your lost phone out. Tell them this code:`,
   hasLostPhone: (name: string) => `${name} has lost a phone.`,
@@ -185,6 +186,7 @@ const openingWords = (group: string, groups: string) => ({
   linkFailed: 'This link does not open',
   linkError: (error: Error) => error.message,
   tryAgain: 'Try again',
+  openRevokedLink: 'That was not me. Open it anyway',
   home: `All ${groups}`,
   askInvitation: {
     title: `You are invited to a ${group}`,

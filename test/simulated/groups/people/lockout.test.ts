@@ -13,9 +13,9 @@ import { invitationLinkOf } from '../../../../src/groups/people/invitations/invi
 import { entryOf } from '../../../../src/groups/people/formats/invitation-list.ts'
 import { secretsOf } from '../../../../src/groups/people/invitations/invitation-register.ts'
 import {
-  findKeyring,
   keyringRegisters
 } from '../../../../src/groups/people/keyrings/keyring-sync.ts'
+import { findKeyring } from '../../../../src/groups/people/keyrings/find-keyring.ts'
 import { keyringOf } from '../../../../src/groups/people/keyrings/keyring.ts'
 import {
   postRequest,
@@ -140,7 +140,9 @@ test.each([
     if (role !== 'viewer') expect(personOf(oldPeer)?.id).toBe(idOf(device))
     expect((await device.people()).personOf(oldId)?.isSelf).toBe(true)
     // The saved link is as worthless as the phone.
-    const late = await open(saved)
+    await expect(open(saved)).rejects.toMatchObject({ details: { deviceLink: 'revoked' } })
+    const late = world.newDevice()
+    await world.settled(late.person.linkDevice(saved, { confirm: () => true, force: true }))
     await world.visit(late)
     expect(isRemoved(late)).toBe(true)
   }
@@ -322,18 +324,6 @@ test("a modified page of an owner leaves an invitation in another owner's name",
   const link = invitationLinkOf(page, { secret, relay: relayUrl })
   await world.settled(thief.person.acceptInvitation(link))
   expect(await world.visit(thief)).toContain('later')
-})
-
-test('a lockout that cannot read the old keyring misses a group that only the phone has', async () => {
-  const { world, relay, phone, tablet, saved, open, lockOut } = await losing('owner')
-  phone.add(world.newInvite([relayUrl]), 'owner')
-  await world.settled(phone.person.syncKeyring('always'))
-  relay.isAway = true
-  await expect(lockOut(tablet)).rejects.toMatchObject({ outcome: 'indeterminate' })
-  await world.closeAll(1000)
-  await lockOut(tablet)
-  expect(tablet.records.groups).toHaveLength(1)
-  expect((await open(saved)).records.groups).toHaveLength(2)
 })
 
 test('a group that only the phone has is locked too, and one without an owner is named', async () => {
@@ -646,7 +636,7 @@ test('a sync of the old keyring that is under way in another tab gets no new key
 })
 
 test('a thief who spoils the old keyring plants no lockout, and stops none', async () => {
-  const { world, phone, tablet, lockOutFully, expectPhoneOut } = await losing('owner')
+  const { world, phone, tablet, lockOut, expectPhoneOut } = await losing('owner')
   const { host } = phone.app
   const keyring = keyringOf(phone.records.person, phone.records.groups)
   const lockout = { newKeys: [newKeyPair(host.environment)], strays: [] }
@@ -663,7 +653,7 @@ test('a thief who spoils the old keyring plants no lockout, and stops none', asy
       expect(codeAt(tablet)).toBeUndefined()
     }
   }
-  await lockOutFully(tablet)
+  expect(await lockOut(tablet)).toEqual({ unlockable: [], unreadRelays: [relayUrl] })
   await expectPhoneOut(tablet)
 })
 

@@ -1,0 +1,64 @@
+/**
+ * Tells whether a lockout has revoked a *device link*, which opens the keyring with a person's
+ * groups and keys.
+ *
+ * A mark in the old keyring would prove nothing, since the thief can write there. So this asks the
+ * groups: a link is revoked if a key in it has signed a request for a lockout, or if a roster has
+ * replaced that key. The thief can begin a lockout too, and Ada then needs her saved link to begin
+ * her own. That is why `linkDevice` takes `force`.
+ */
+import { StoreError } from '../../../dynamo/core/errors.ts'
+import { atMost } from '../../../store/support/wait.ts'
+import { formerIdsIn } from '../formats/roster.ts'
+import type { KeyringGroup, KnownGroup, PeopleHost } from '../records/host.ts'
+import { isSignedByAll } from '../records/lockout-request.ts'
+import { idsIn, idsOf } from '../records/membership.ts'
+import { newestRoster } from '../rosters/roster-chain.ts'
+import { readRequests } from './lockout-register.ts'
+
+/** One group whose relay is gone must not keep a link from restoring the others. */
+const checkMsMax = 10_000
+/** A lockout reaches all groups, so a few of them tell enough. */
+const checkedGroupsMax = 32
+
+/** Rejects if one of the keyring's groups shows a lockout of the keyring's keys. */
+export async function refuseRevokedLink(
+  host: PeopleHost,
+  entries: readonly KeyringGroup[]
+): Promise<void> {
+  let isRevoked = false
+  const checks = entries
+    .slice(0, checkedGroupsMax)
+    .flatMap(entry => [isReplaced(host, entry), isAskedToGo(host, entry)])
+    .map(async check => void ((await check) && (isRevoked = true)))
+  await atMost(host.environment, checkMsMax, Promise.allSettled(checks))
+  if (isRevoked)
+    throw new StoreError(
+      'ERR_INVITE',
+      'A lockout has revoked this link. Make a new one on the device on which you have locked your lost phone out. If that was not you, open this link anyway, and lock out from here.',
+      { details: { deviceLink: 'revoked', needsForce: true } }
+    )
+}
+
+/** A keyring whose own lockout waits still has the old keys, and they are meant to go. */
+function latestIdsOf({ keys, lockout }: KeyringGroup): readonly string[] {
+  return idsOf(lockout?.newKeys ?? keys)
+}
+
+function groupOf({ invite }: KeyringGroup): KnownGroup {
+  return { id: '', name: '', invite, movingFrom: [] }
+}
+
+async function isReplaced(host: PeopleHost, entry: KeyringGroup): Promise<boolean> {
+  const { roster } = (await newestRoster(host, groupOf(entry))) ?? {}
+  return latestIdsOf(entry).some(id => formerIdsIn(roster).includes(id))
+}
+
+async function isAskedToGo(host: PeopleHost, entry: KeyringGroup): Promise<boolean> {
+  return (await readRequests(host, groupOf(entry))).some(
+    request =>
+      !idsIn(entry).includes(request.newId) &&
+      latestIdsOf(entry).some(id => request.oldIds.includes(id)) &&
+      isSignedByAll(request)
+  )
+}
