@@ -33,7 +33,6 @@ import { atMost } from '../../../store/support/wait.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { readBeforeDropping, readOldKeyrings } from '../keyrings/old-keyrings.ts'
-import { stragglerMsMax } from '../formats/register.ts'
 import { writeRequestMarker } from './lockout-watch.ts'
 import { afterRoster, awaitedKey, isLockable } from '../records/lockout-keys.ts'
 import { postRequest } from './lockout-register.ts'
@@ -58,6 +57,9 @@ import { planGranting } from './granting.ts'
 
 /** Commits an owner's decision as the next roster of the group with this id. */
 type Change = (id: string, decide: Decide, isForced: boolean) => Promise<void>
+
+/** A relay may be gone for good, so a visit waits only this long. The work goes on without it. */
+const resumeMsMax = 5000
 
 /** The lockouts of one device's person. */
 export class Lockouts {
@@ -84,13 +86,7 @@ export class Lockouts {
     const isRetry = unsharedKeyring !== undefined && unsharedKeyring === keyrings[0]?.id
     if (!isRetry) await startNewKeyring(host, await readBeforeDropping(host))
     try {
-      // The thief may be racing her, so the known groups do not wait for a relay that is away.
-      const [reading] = await Promise.allSettled([
-        readOldKeyrings(host),
-        this.#takeDueSteps(isForced)
-      ])
-      await this.#takeDueSteps(isForced)
-      if (reading.status === 'rejected') throw reading.reason
+      await this.#advance(isForced)
       return await this.#result()
     } catch (error) {
       throw unfinishedError(error)
@@ -103,14 +99,10 @@ export class Lockouts {
    */
   async resume(): Promise<void> {
     const host = this.#host
-    const warn = (error: unknown): void => host.warn('a lockout is not finished yet', error)
-    const reading = readOldKeyrings(host)
-      .catch(warn)
-      .then(() => this.#takeDueSteps(false))
-      .catch(warn)
-    // A relay may be gone for good, and must not hold up each visit.
-    await atMost(host.environment, stragglerMsMax, reading)
-    await this.#takeDueSteps(false).catch(warn)
+    const work = this.#advance(false).catch((error: unknown) =>
+      host.warn('a lockout is not finished yet', error)
+    )
+    await atMost(host.environment, resumeMsMax, work)
   }
 
   /**
@@ -140,12 +132,25 @@ export class Lockouts {
     return { unlockable, ...(unreadRelays.length > 0 && { unreadRelays }) }
   }
 
-  async #takeDueSteps(isForced: boolean): Promise<void> {
-    await finishMove(this.#host)
-    const due = (await this.#host.groups.read()).filter(isDue)
-    const steps = due.map(({ id }) => this.#takeDueStep(id, isForced))
-    await Promise.allSettled(steps)
-    await Promise.all(steps)
+  /** Reads the old keyrings, and takes each due step. Rejects with the first failure of all. */
+  async #advance(isForced: boolean): Promise<void> {
+    const host = this.#host
+    await finishMove(host)
+    const failures = new Map<string, unknown>()
+    const takeDueSteps = async (): Promise<void> => {
+      const due = (await host.groups.read()).filter(group => isDue(group) && !failures.has(group.id))
+      await Promise.all(
+        due.map(({ id }) =>
+          this.#takeDueStep(id, isForced).catch((error: unknown) => failures.set(id, error))
+        )
+      )
+    }
+    // The thief may be racing her, so the known groups do not wait for a relay that is away.
+    const [reading, steps] = await Promise.allSettled([readOldKeyrings(host), takeDueSteps()])
+    if (steps.status === 'rejected') throw steps.reason
+    await takeDueSteps()
+    for (const failure of failures.values()) throw failure
+    if (reading.status === 'rejected') throw reading.reason
   }
 
   #takeDueStep(id: string, isForced: boolean): Promise<void> {

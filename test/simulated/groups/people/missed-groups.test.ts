@@ -75,21 +75,40 @@ test.each([
   await expectPhoneOut()
 })
 
-test('a lockout names the relay that is away, and goes on when it is back', async () => {
-  const { world, laptop, lockOut, expectPhoneOut } = await diary(
-    'owner',
-    [relayUrl, otherUrl],
-    [otherUrl]
-  )
+test('a lockout is not done while one of two relays is away, and goes on when it is back', async () => {
+  const both = [relayUrl, otherUrl]
+  const { world, laptop, expectPhoneOut } = await diary('owner', both, [otherUrl])
   world.relayAt(otherUrl).isAway = true
   // The phone could still meet a member of "Home" at the relay that lacks the new roster.
   for (let call = 0; call < 2; call++)
-    await expect(lockOut()).rejects.toMatchObject({ outcome: 'indeterminate' })
-  await world.settled(laptop.person.moveToRelays(laptop.group.id, relayUrl).catch(() => undefined))
+    await expect(world.settled(laptop.person.lockOut({ force: true }))).rejects.toMatchObject({
+      outcome: 'indeterminate'
+    })
+  await world.closeAll(1000)
+  await world.visit(laptop)
+  await expectPhoneOut()
+})
+
+test('a lockout names a relay that only the old keyring uses, and goes on when it is back', async () => {
+  const both = [relayUrl, otherUrl]
+  const { world, laptop, lockOut, expectPhoneOut } = await diary('owner', both, [otherUrl])
+  await world.settled(laptop.person.moveToRelays(laptop.group.id, relayUrl))
+  world.relayAt(otherUrl).isAway = true
   expect(await lockOut()).toEqual({ unlockable: [], unreadRelays: [otherUrl] })
   await world.closeAll(1000)
   await world.visit(laptop)
   await expectPhoneOut()
+})
+
+test('a group that the phone has founded and never opened is locked out by force', async () => {
+  const { world, phone, laptop, lockOut } = await diary('owner')
+  phone.add(world.newInvite([relayUrl]), 'owner')
+  await world.settled(phone.person.syncKeyring('always'))
+  await expect(lockOut()).rejects.toMatchObject({ details: { needsForce: true } })
+  expect(await world.settled(laptop.person.lockOut({ force: true }))).toEqual({ unlockable: [] })
+  expect(laptop.records.groups).toHaveLength(3)
+  for (const { invite } of laptop.records.groups)
+    expect(JSON.stringify(phone.records)).not.toContain(invite.secret)
 })
 
 test('a lockout at an emptied relay goes on once the phone has refilled its keyring', async () => {
