@@ -32,6 +32,7 @@ import { restoreBugs } from './restore-bugs.ts'
 import { ruleBugs } from './rule-bugs.ts'
 import { viewBugs } from './view-bugs.ts'
 import { linkBugs } from './link-bugs.ts'
+import { lockoutBugs } from './lockout-bugs.ts'
 import { peopleBugs } from './people-bugs.ts'
 import { roleBugs } from './role-bugs.ts'
 import { unsentBugs } from './unsent-bugs.ts'
@@ -63,6 +64,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...moveBugs,
   ...linkBugs,
   ...peopleBugs,
+  ...lockoutBugs,
   ...roleBugs,
   ...unsentBugs,
   ...mailboxBugs,

@@ -21,7 +21,7 @@ import type { PersonDevice } from './person-device.ts'
 import { canWrite, type Item, type Person } from './roles-model.ts'
 import { idOf, isRemoved, pageUrl, type RolesStage } from './roles-stage.ts'
 
-interface Theft {
+export interface Theft {
   /** The victim. */
   readonly person: Person
   /** The phone, and perhaps a second device that the thief has added with a device link. */
@@ -40,7 +40,7 @@ const lockoutCodeAt = ({ group }: PersonDevice): string | undefined =>
  * The thief takes a phone, and edits on it. That is allowed: until the lockout takes effect, he can
  * do all that the victim can.
  */
-async function steal(stage: RolesStage, person: Person): Promise<Theft> {
+export async function steal(stage: RolesStage, person: Person): Promise<Theft> {
   const { world, model } = stage
   // An owner can only confirm the lockout of a guest who is listed.
   if (model.unseenGuests.has(person)) await stage.visit(stage.pick(model.owners))
@@ -123,7 +123,7 @@ async function startLockout(stage: RolesStage, { person, rescuer }: Theft): Prom
  * Ada must see `requestCount` requests in Ben's name, even if she has replaced the link since they
  * were made. She confirms the one whose code Ben's page shows.
  */
-async function confirmAsOwner(
+export async function confirmAsOwner(
   stage: RolesStage,
   theft: Theft,
   requestCount: number
@@ -151,7 +151,7 @@ async function confirmAsOwner(
  * After the lockout, Ben must be the same person with the same role, under a new id. From now on
  * the model counts the thief's devices as outsiders.
  */
-async function checkLockedOut(
+export async function checkLockedOut(
   stage: RolesStage,
   { person, rescuer, stolen }: Theft
 ): Promise<void> {
@@ -169,7 +169,7 @@ async function checkLockedOut(
 /**
  * The victim adds his other devices again, each with a new device link, and again after a crash.
  */
-async function linkRemaining(stage: RolesStage, theft: Theft): Promise<void> {
+export async function linkRemaining(stage: RolesStage, theft: Theft): Promise<void> {
   const { world } = stage
   for (const device of theft.remaining) {
     if (stage.oneIn(2)) await world.visit(device)
@@ -186,7 +186,7 @@ async function linkRemaining(stage: RolesStage, theft: Theft): Promise<void> {
  * The thief visits, tries to write, and may ask for a lockout of his own. Later checks find it if
  * he succeeds.
  */
-async function thiefTriesAgain(stage: RolesStage, { stolen }: Theft): Promise<void> {
+export async function thiefTriesAgain(stage: RolesStage, { stolen }: Theft): Promise<void> {
   const { world } = stage
   const device = stage.pick(stolen)
   await world.visit(device, isReadOnly(device.group.invite) ? undefined : 'forged by a thief')

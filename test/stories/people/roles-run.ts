@@ -44,6 +44,7 @@ import {
 } from './invitation-stories.ts'
 import { checkStolenKeyrings, lockOutThief, raceThief } from './lockout-stories.ts'
 import { emptyAfterChange, emptyBeforeChange } from './loss-stories.ts'
+import { lockOutOffline } from './offline-lockout-stories.ts'
 import { resultOf, sizeOf } from './people-result.ts'
 import { PeopleWorld } from './people-world.ts'
 import type { PersonDevice } from './person-device.ts'
@@ -79,6 +80,7 @@ const stories: readonly Story[] = [
   lockOutThief,
   lockOutThief,
   lockOutThief,
+  lockOutOffline,
   raceThief,
   visitOffline
 ]

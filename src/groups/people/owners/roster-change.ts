@@ -22,6 +22,7 @@ import { syncInvitations, withInvitations } from '../invitations/invitation-sync
 import { mayHaveRequests } from '../lockouts/lockout-watch.ts'
 import { collectRequests } from '../lockouts/lockout-register.ts'
 import { groupWithId, isOwner, mustOwn, rosterOf } from '../records/membership.ts'
+import { awaitedKey } from '../records/lockout-keys.ts'
 import type { Decide } from '../rosters/decision.ts'
 import { attemptsMax, busyError } from '../formats/register.ts'
 import { checkRoster, commit, isBehind, type RosterCheck } from '../rosters/roster-sync.ts'
@@ -69,7 +70,8 @@ async function prepare(
   // `during` runs the group's peer for the time of the callback.
   const fetched = host.during(group.id, async peer => {
     const isWhole = await fetchMailbox(peer, isForced)
-    if (!rosterOf(group)?.replaces.length && !(isWhole && isForced)) mustHaveSynced(peer, isWhole)
+    const canForce = isWhole && awaitedKey(group) !== undefined
+    if (!rosterOf(group)?.replaces.length && !(canForce && isForced)) mustHaveSynced(peer, canForce)
     // A mailbox that was not read whole may have an earlier write that this device lacks. Without
     // the last writes, a removed person is only shown more of her edits, so a failure stops nothing.
     if (isWhole) lastWrites = await lastWritesIn(peer).catch(() => [])
@@ -133,15 +135,15 @@ async function fetchMailbox(peer: Peer, isForced: boolean): Promise<boolean> {
  * Under a group's first link, only the cards say who has joined by that link. A device that has not
  * received the cards would leave them all out of the new roster.
  *
- * If the mailbox `isRead` and has nothing, its relay may have lost the cards. Or there are none, as
- * when Ada's phone was stolen just after it had founded the group. She then decides by `force`.
+ * If a mailbox has nothing, its relay may have lost the cards. Or there are none, as when Ada's
+ * phone was stolen just after it had founded the group. Her lockout must end, so it `canForce`.
  */
-function mustHaveSynced(peer: Peer, isRead: boolean): void {
+function mustHaveSynced(peer: Peer, canForce: boolean): void {
   if (peer.group().snapshot().firstSync === 'none')
     throw new StoreError(
       'ERR_NOT_KNOWN_YET',
       'This device has not received the group yet. Try again once a member has been online.',
-      { details: isRead ? { needsForce: true, mayLoseMembers: true } : {} }
+      { details: canForce ? { needsForce: true } : {} }
     )
 }
 

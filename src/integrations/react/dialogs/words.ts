@@ -61,7 +61,7 @@ const commonWords = (group: string) => ({
   /** What the user risks by going on anyway, for each reason why a call has stopped. */
   risks: {
     'unread edits':
-      'The latest edits cannot be fetched, and may be lost if you go on. Reload the page, or try again later.',
+      'The latest edits cannot be fetched, and may be lost if you go on. Some people may then need the new link. Reload the page, or try again later.',
     'unsent edits': 'Some of your edits or files have reached nobody yet, and would be lost.',
     'no owner': `You own this ${group}, so hand it over under “Members” first. Otherwise it has no owner, unless you have a linked device. Unsent edits would be lost.`,
     offline: `This device is offline. Unsent edits would be lost, and if the ${group} was just handed over to you, it would have no owner.`,
