@@ -636,7 +636,7 @@ test('a sync of the old keyring that is under way in another tab gets no new key
 })
 
 test('a thief who spoils the old keyring plants no lockout, and stops none', async () => {
-  const { world, phone, tablet, lockOut, expectPhoneOut } = await losing('owner')
+  const { world, phone, tablet, lockOutFully, expectPhoneOut } = await losing('owner')
   const { host } = phone.app
   const keyring = keyringOf(phone.records.person, phone.records.groups)
   const lockout = { newKeys: [newKeyPair(host.environment)], strays: [] }
@@ -653,7 +653,7 @@ test('a thief who spoils the old keyring plants no lockout, and stops none', asy
       expect(codeAt(tablet)).toBeUndefined()
     }
   }
-  expect(await lockOut(tablet)).toEqual({ unlockable: [], unreadRelays: [relayUrl] })
+  await lockOutFully(tablet)
   await expectPhoneOut(tablet)
 })
 

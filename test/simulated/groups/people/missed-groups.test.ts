@@ -11,6 +11,7 @@ import {
   movedTo,
   withMembership
 } from '../../../../src/groups/people/records/membership.ts'
+import { groupFrom, personFrom, storedGroupOf, storedPersonOf } from '../../../../src/groups/people/records/stored-form.ts'
 import { isRemoved, relayUrl } from './flat.ts'
 
 const otherUrl = 'https://other.example'
@@ -116,6 +117,36 @@ test('a lockout at an emptied relay goes on once the phone has refilled its keyr
   world.relayAt(relayUrl).restart(new Map())
   expect(await lockOut()).toEqual({ unlockable: [], unreadRelays: [relayUrl] })
   for (const device of [ben, phone, laptop]) await world.visit(device)
+  await expectPhoneOut()
+})
+
+test('a keyring that the thief has made unreadable stops no lockout, and is named', async () => {
+  const { world, phone, laptop, home, lockOut, plant } = await diary('owner')
+  const saved = await world.settled(phone.person.deviceLink('https://app.example'))
+  await plant({ ...home, name: 'too long'.repeat(1000) }).catch(() => undefined)
+  await expect(
+    world.settled(world.newDevice().person.linkDevice(saved, { confirm: () => true }))
+  ).rejects.toMatchObject({ details: { deviceLink: 'unreadable' } })
+  expect(await lockOut()).toEqual({ unlockable: [], unreadRelays: [relayUrl] })
+  expect(laptop.group.invite.cluster).not.toBe(home.invite.cluster)
+})
+
+test('a lockout that was stored half done goes on', async () => {
+  const { world, phone, laptop, beginOffline, expectPhoneOut } = await diary('owner')
+  const [old] = phone.records.person.keyrings
+  await beginOffline()
+  const unread = `[{"id":"${old?.id}","seed":"${old?.seed}","relays":["${relayUrl}"],"isFound":false}]`
+  const fields = `{"isLockoutDue":true,"lostLink":"${'0'.repeat(32)}"}`
+  const { person } = laptop.records
+  laptop.records.person = personFrom({
+    ...storedPersonOf({ ...person, unreadKeyrings: undefined }),
+    ...(JSON.parse(`{"unreadKeyrings":${unread}}`) as object)
+  })
+  const stored = storedGroupOf(withMembership(laptop.group, { isLockoutDue: undefined }))
+  const membership = stored.membership && { ...stored.membership, ...(JSON.parse(fields) as object) }
+  laptop.records.groups = [groupFrom<KnownGroup>({ ...stored, ...(membership && { membership }) })]
+  expect(await world.settled(laptop.person.lockOut())).toEqual({ unlockable: [laptop.group.id] })
+  expect(lockoutCodeField(laptop.group)).toEqual({})
   await expectPhoneOut()
 })
 
