@@ -51,11 +51,7 @@ import {
 } from './invitations/inviting.ts'
 import { syncInvitations } from './invitations/invitation-sync.ts'
 import { awaitCardSent, isJoining, sendEarlyCard } from './joining.ts'
-import {
-  keyringRelays,
-  mergeIntoDevice,
-  syncKeyring
-} from './keyrings/keyring-sync.ts'
+import { keyringRelays, mergeIntoDevice, syncKeyring } from './keyrings/keyring-sync.ts'
 import { findKeyring } from './keyrings/find-keyring.ts'
 import { keyringOf } from './keyrings/keyring.ts'
 import { forgottenMax, keyringsMax, type Keyring } from './keyrings/keyring-format.ts'
@@ -473,7 +469,8 @@ export class DevicePerson {
         visitForwards(host, await groupWithId(host, group.id), 'due').catch(
           warning('an earlier roster cannot be kept alive')
         )
-        if (!isLockingOut) await this.#lockouts.pursue(group.id, peer).catch(warning('a lockout still waits'))
+        if (!isLockingOut)
+          await this.#lockouts.pursue(group.id, peer).catch(warning('a lockout still waits'))
       }
       if (membershipOf(group).invitation)
         await keepClaim(host, group.id).catch(

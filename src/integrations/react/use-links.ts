@@ -131,7 +131,11 @@ async function openUntilDone(groups: Groups, link: string, ask: Ask): Promise<Gr
   }
 }
 
-async function linkDevice(groups: Partial<GroupsWithPeople>, link: string, force: boolean): Promise<void> {
+async function linkDevice(
+  groups: Partial<GroupsWithPeople>,
+  link: string,
+  force: boolean
+): Promise<void> {
   if (groups.people === undefined)
     throw new StoreError('ERR_OPTIONS', 'A device link needs the option people of openGroups.')
   await groups.people.linkDevice(link, { confirm: () => true, force })

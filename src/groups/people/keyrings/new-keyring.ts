@@ -48,7 +48,10 @@ import { movedAside } from '../records/set-aside.ts'
  * there, which an owner is to list in place of her old ones. The same write keeps what is `unread`
  * of the dropped keyrings (`old-keyrings.ts`).
  */
-export async function startNewKeyring(host: PeopleHost, unread: readonly UnreadKeyring[]): Promise<void> {
+export async function startNewKeyring(
+  host: PeopleHost,
+  unread: readonly UnreadKeyring[]
+): Promise<void> {
   const ofGroups = (await host.groups.read())[0]?.invite.relays
   await host.person.update(person => {
     const relays = host.relays ?? ofGroups ?? person.keyrings[0]?.relays

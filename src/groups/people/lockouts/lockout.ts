@@ -29,6 +29,7 @@ import type { LockoutResult } from '../../api/people.ts'
 import { isReadOnly } from '../../../store/peer/derived-invites.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { KeyedMutex } from '../../../store/support/mutex.ts'
+import { Semaphore } from '../../../store/support/semaphore.ts'
 import { atMost } from '../../../store/support/wait.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
@@ -60,6 +61,8 @@ type Change = (id: string, decide: Decide, isForced: boolean) => Promise<void>
 
 /** A relay may be gone for good, so a visit waits only this long. The work goes on without it. */
 const resumeMsMax = 5000
+/** A step runs its group's peer, and a phone has neither the memory nor the connections for 30. */
+const stepsAtOnceMax = 4
 
 /** The lockouts of one device's person. */
 export class Lockouts {
@@ -67,6 +70,7 @@ export class Lockouts {
   readonly #change: Change
   /** The keys are the ids of groups. */
   readonly #steps = new KeyedMutex<string>()
+  readonly #turns = new Semaphore(stepsAtOnceMax)
 
   constructor(host: PeopleHost, change: Change) {
     this.#host = host
@@ -138,7 +142,9 @@ export class Lockouts {
     await finishMove(host)
     const failures = new Map<string, unknown>()
     const takeDueSteps = async (): Promise<void> => {
-      const due = (await host.groups.read()).filter(group => isDue(group) && !failures.has(group.id))
+      const due = (await host.groups.read()).filter(
+        group => isDue(group) && !failures.has(group.id)
+      )
       await Promise.all(
         due.map(({ id }) =>
           this.#takeDueStep(id, isForced).catch((error: unknown) => failures.set(id, error))
@@ -159,7 +165,7 @@ export class Lockouts {
       // A step that ran meanwhile may have done the work.
       if (!isDue(await groupWithId(host, id))) return
       const { group: before } = await checkRoster(host, id)
-      await this.#step(id, isForced)
+      await this.#turns.run(() => this.#step(id, isForced))
       let group = await groupWithId(host, id)
       if (isOwner(group)) {
         // Her roster may be from an earlier attempt, and at one relay only. The phone could still
@@ -188,7 +194,9 @@ export class Lockouts {
     // An owner may have granted the lockout already. Ada's laptop may then have got the new link
     // from her keyring, without following the roster, and still have the old keys. `afterRoster`
     // deletes them, which ends the lockout there.
-    await updateGroup(host, group, latest => afterRoster(latest, rosterOf(latest), host.environment))
+    await updateGroup(host, group, latest =>
+      afterRoster(latest, rosterOf(latest), host.environment)
+    )
     group = await groupWithId(host, id)
     const key = awaitedKey(group)
     if (key === undefined || membershipOf(group).link.isRemoved) return

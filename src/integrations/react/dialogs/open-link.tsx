@@ -39,7 +39,11 @@ export function LinkOpener({ link, home, onDone }: LinkOpenerProps): ReactNode {
         <h3>{words.linkFailed}</h3>
         <p role='alert'>{words.linkError(error)}</p>
         {!isFinal && <button onClick={() => answer(true)}>{words.tryAgain}</button>}
-        {needsForce && <button className='danger' onClick={() => answer(true)}>{words.openRevokedLink}</button>}
+        {needsForce && (
+          <button className='danger' onClick={() => answer(true)}>
+            {words.openRevokedLink}
+          </button>
+        )}
         <a href={home}>{words.home}</a>
       </section>
     )
