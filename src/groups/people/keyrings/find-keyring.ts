@@ -26,11 +26,12 @@ export async function findKeyring(host: PeopleHost, address: KeyringAddress): Pr
   const found = await readAt(host, address, named, failures)
   if (found !== undefined) return found
   const groups = await host.groups.read()
-  const others = new Set([
+  const used = new Set([
     ...keyringRelays(host, address, groups),
     ...groups.flatMap(group => host.droppedRelays?.(group) ?? [])
-  ]).difference(new Set(named))
-  const elsewhere = await readAt(host, address, [...others], [])
+  ])
+  const others = [...used].filter(relay => !named.includes(relay))
+  const elsewhere = await readAt(host, address, others, [])
   if (elsewhere !== undefined) return elsewhere
   throw errorOf(address, named, failures)
 }

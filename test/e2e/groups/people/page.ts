@@ -59,7 +59,15 @@ function forgeSignatures(mailboxId: string | undefined): void {
   }
 }
 
-const tab = { forgeSignatures, groups, withoutPeople: openGroups(), itemsOf, startedGroups, synced, visit }
+const tab = {
+  forgeSignatures,
+  groups,
+  withoutPeople: openGroups(),
+  itemsOf,
+  startedGroups,
+  synced,
+  visit
+}
 
 declare global {
   const peopleTab: typeof tab

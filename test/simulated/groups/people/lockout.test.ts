@@ -12,9 +12,7 @@ import type { KeyringAddress } from '../../../../src/groups/people/records/host.
 import { invitationLinkOf } from '../../../../src/groups/people/invitations/invitation-link.ts'
 import { entryOf } from '../../../../src/groups/people/formats/invitation-list.ts'
 import { secretsOf } from '../../../../src/groups/people/invitations/invitation-register.ts'
-import {
-  keyringRegisters
-} from '../../../../src/groups/people/keyrings/keyring-sync.ts'
+import { keyringRegisters } from '../../../../src/groups/people/keyrings/keyring-sync.ts'
 import { findKeyring } from '../../../../src/groups/people/keyrings/find-keyring.ts'
 import { keyringOf } from '../../../../src/groups/people/keyrings/keyring.ts'
 import {

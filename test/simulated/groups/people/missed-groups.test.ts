@@ -11,7 +11,12 @@ import {
   movedTo,
   withMembership
 } from '../../../../src/groups/people/records/membership.ts'
-import { groupFrom, personFrom, storedGroupOf, storedPersonOf } from '../../../../src/groups/people/records/stored-form.ts'
+import {
+  groupFrom,
+  personFrom,
+  storedGroupOf,
+  storedPersonOf
+} from '../../../../src/groups/people/records/stored-form.ts'
 import { isRemoved, relayUrl } from './flat.ts'
 
 const otherUrl = 'https://other.example'
@@ -143,7 +148,10 @@ test('a lockout that was stored half done goes on', async () => {
     ...(JSON.parse(`{"unreadKeyrings":${unread}}`) as object)
   })
   const stored = storedGroupOf(withMembership(laptop.group, { isLockoutDue: undefined }))
-  const membership = stored.membership && { ...stored.membership, ...(JSON.parse(fields) as object) }
+  const membership = stored.membership && {
+    ...stored.membership,
+    ...(JSON.parse(fields) as object)
+  }
   laptop.records.groups = [groupFrom<KnownGroup>({ ...stored, ...(membership && { membership }) })]
   expect(await world.settled(laptop.person.lockOut())).toEqual({ unlockable: [laptop.group.id] })
   expect(lockoutCodeField(laptop.group)).toEqual({})
