@@ -84,7 +84,9 @@ export async function readOldKeyrings(host: PeopleHost): Promise<void> {
       })
     )
     if (unread.isFound || results.some(each => each.status === 'fulfilled' && each.value)) return []
-    const reasons = results.flatMap(each => (each.status === 'rejected' ? [each.reason] : []))
+    const reasons = results.flatMap(each =>
+      each.status === 'rejected' ? [each.reason as unknown] : []
+    )
     // A keyring that the thief has spoiled stays unread, and must not keep the lockout from ending.
     return reasons.filter(error => !isStoreError(error) || error.code !== 'ERR_STORE_VERSION')
   })
