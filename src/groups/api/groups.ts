@@ -240,8 +240,9 @@ export interface Groups {
    * link leads back, so ask the user first. The other members and the mailbox keep their copies.
    *
    * @throws StoreError `ERR_UNSENT_WRITES` if an edit is still only on this device. Nothing is
-   * deleted then, and `force: true` gives such edits up. Without `force`, an owner with other members
-   * gets `ERR_USAGE`, and a member gets `ERR_MAILBOX` while no relay can say who the owner is
+   * deleted then, and `force: true` gives such edits up. Without `force`, the last owner of other
+   * people, or an owner with an open invitation, gets `ERR_USAGE`. Anybody gets
+   * `ERR_MAILBOX` while no relay can say who the owner is
    * @example await groups.forget(group.id)
    */
   forget(id: string, options?: { readonly force?: boolean | undefined }): Promise<void>

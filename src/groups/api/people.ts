@@ -17,16 +17,15 @@ export interface Person {
    */
   readonly name: string
   /**
-   * This field is set only with the option `history`. It is true if the person's own key has signed
-   * `name`. Any member can have written an unsigned name. Two people can sign the same name, so
-   * only `id` tells them apart.
+   * True if the person's own key has signed `name`. Any member can have written an unsigned name.
+   * Two people can sign the same name, so only `id` tells them apart.
    */
   readonly isNameSigned?: boolean
   /** True for the user of this device. */
   readonly isSelf: boolean
   /** True for a person who can remove others. */
   readonly isOwner: boolean
-  /** False after the person was removed from the group. */
+  /** False after the person has left the group, or was removed. */
   readonly isMember: boolean
   /** Each member has a role. The field is missing only for a person who is no member any more. */
   readonly role?: Role

@@ -26,6 +26,7 @@ import { supersedes } from '../../store/peer/derived-invites.ts'
 import { newPerson, type KnownGroup, type OwnPerson, type Stored } from '../people/records/host.ts'
 import { hasLeft, movedTo } from '../people/records/membership.ts'
 import { isFormatOne, objectOf, parsed } from '../../dynamo/core/json-shapes.ts'
+import { alwaysOnName } from '../people/owners/succession.ts'
 import { StandaloneDevice } from '../people/standalone-device.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { Mutex } from '../../store/support/mutex.ts'
@@ -103,7 +104,7 @@ export async function followingCopy({
       mailbox: true
     })
   })
-  await device.person.setName('Always-on copy')
+  await device.person.setName(alwaysOnName)
   return {
     open: () => device.open(id),
     linkOf: peer => links.get(peer) ?? operatorLink,

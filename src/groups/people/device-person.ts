@@ -34,8 +34,12 @@ import { until } from '../../store/support/live.ts'
 import { KeyedMutex, Mutex } from '../../store/support/mutex.ts'
 import { networkGate, type GatedOptions } from '../../store/support/network-gate.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
+import { atMost } from '../../store/support/wait.ts'
 import { checkedRelays, deviceLinkOf, readDeviceLink } from './keyrings/device-link.ts'
-import { currentEntries, directoryOf, ownCards, writeCard } from './cards/directory.ts'
+import { watchOwnCards } from './cards/card-watch.ts'
+import { ownCards } from './cards/directory.ts'
+import { keepCards } from './cards/signed-cards.ts'
+import { leavingMsMax, prepareLeaving, sendFarewells, unsentFarewellOf, withUnsentFarewell } from './leaving.ts'
 import { farewellsIn, releaseFormerIds, withFormerIds } from './former-ids.ts'
 import type { KeyringAddress, KnownGroup, OwnPerson, PeopleHost } from './records/host.ts'
 import { acceptInvitation, keepClaim, resumeClaims } from './invitations/invitation-claim.ts'
@@ -64,7 +68,6 @@ import {
   groupWithId,
   idsIn,
   isOwner,
-  isUnlistedViewer,
   keysMax,
   membershipOf,
   mustOwn,
@@ -78,6 +81,7 @@ import {
 } from './records/membership.ts'
 import { finishMove, joiningNewKeyring, refuseOldKeyring } from './keyrings/new-keyring.ts'
 import { runOwnerDuties } from './owners/owner-duties.ts'
+import { watchPeople } from './owners/people-watch.ts'
 import { isKey, newKeyPair } from './keys/person-key.ts'
 import { listingAt } from './formats/register.ts'
 import { changeRoster } from './owners/roster-change.ts'
@@ -211,38 +215,21 @@ export class DevicePerson {
     return this.#keyringSyncs.run(() => syncKeyring(this.#host, when))
   }
 
+  /** Unless `isForced`, rejects if the group counts on this person as an owner (`leaving.ts`). */
+  beforeForget(id: string, isForced = false): Promise<void> {
+    return prepareLeaving(this.#host, id, isForced, () => this.replaceLink(id))
+  }
+
   /**
-   * Rejects if forgetting the group would leave other members without an owner. It checks the
-   * roster first, since only the roster shows whether the group was just handed to this person.
+   * Tells the groups that this person has left. Call it at each start, and with a group's last
+   * record right after that is deleted. It never rejects.
    */
-  async beforeForget(id: string): Promise<void> {
+  async sendFarewells(forgotten?: KnownGroup): Promise<void> {
     const host = this.#host
-    const known = await groupWithId(host, id)
-    // A group can have been handed only to somebody who has an id in it, has not merely opened a
-    // read-only link, and was not removed.
-    const mayBeOwner =
-      ownIdIn(known) !== undefined &&
-      !isUnlistedViewer(known) &&
-      !membershipOf(known).link.isRemoved
-    if (!mayBeOwner) return
-    await checkRoster(host, id).catch((cause: unknown) => {
-      if (isOwner(known)) return
-      throw new StoreError(
-        'ERR_MAILBOX',
-        'Nothing was deleted: only the relay can tell whether the group was handed to this person. Try again when it is online, or say force: true, which also gives up unsent edits.',
-        { cause, details: { needsForce: true } }
-      )
-    })
-    const group = await groupWithId(host, id)
-    if (!isOwner(group)) return
-    const entries = await host.during(id, peer => currentEntries(peer, group))
-    if (directoryOf(group, entries).memberIds.size > 1)
-      throw new StoreError(
-        'ERR_USAGE',
-        // Even one of several owners must step down first. If Ada just left, she would stay listed,
-        // and Ben could not tell that he is the last owner.
-        'Nothing was deleted: the group would count on an owner who has left. Hand the group over or step down first, or say force: true.'
-      )
+    const sent = sendFarewells(host, () => this.syncKeyring('always'), forgotten).catch(
+      (error: unknown) => host.warn('a group does not know yet that this person has left', error)
+    )
+    await (forgotten ? atMost(host.environment, leavingMsMax, sent) : sent)
   }
 
   /**
@@ -252,16 +239,19 @@ export class DevicePerson {
    * Two lists of the person remember it. `forgotten` gets the ids under which this device has
    * stored the group, and is shared through the keyring as a list of tombstones. `declined` gets
    * her public keys in the group, by which this device recognises the group in a keyring, and does
-   * not take it back. Her private keys are deleted from this device with the group.
+   * not take it back. Her private keys are deleted from this device with the group. The call
+   * resolves to the group's record, for `sendFarewells`.
    */
-  async markForgotten(id: string): Promise<void> {
+  async markForgotten(id: string): Promise<KnownGroup> {
     const group = await groupWithId(this.#host, id)
     const membership = membershipOf(group)
+    const farewell = await unsentFarewellOf(this.#host, group)
     await this.#host.person.update(person => ({
-      ...withFormerIds(person, group),
+      ...withUnsentFarewell(withFormerIds(person, group), farewell),
       forgotten: [...person.forgotten, id, ...membership.mergedIds].slice(-forgottenMax),
       declined: [...person.declined, ...idsIn(membership)].slice(-forgottenMax)
     }))
+    return group
   }
 
   /**
@@ -435,6 +425,7 @@ export class DevicePerson {
    * Starts all that runs beside a group's peer:
    * - watching the roster for a new link;
    * - dropping the saved edits from before a removal that have reached the group after all;
+   * - watching this device's cards, and on an owner's device those of everybody;
    * - once the roster is checked, the work on lockouts and invitations, and an owner's duties;
    * - the cleanup after earlier changes of the link (`rosters/link-cleanup.ts`).
    */
@@ -456,6 +447,9 @@ export class DevicePerson {
       dropArrivedEditsWhenSynced(host, group.id, peer).catch(
         warning('unsent edits are not checked')
       )
+    this.#watchCards(group, peer, gate, stopped.signal).catch((error: unknown) =>
+      this.#warnOfCard(peer, error)
+    )
     // An owner's change, such as a removal, starts the group's peer too, so `peer` may be running
     // for such a change. That change does the owner's work and the cleanup by itself, so both are
     // skipped below.
@@ -496,6 +490,24 @@ export class DevicePerson {
       eraseOldMailboxes(host, group.id, peer).catch(warning('an old mailbox is not erased yet'))
   }
 
+  async #watchCards(
+    group: KnownGroup,
+    peer: Peer,
+    gate: RosterGate,
+    signal: AbortSignal
+  ): Promise<void> {
+    if (isReadOnly(group.invite)) return
+    const [host, { id }] = [this.#host, group]
+    const asOwner = async (): Promise<void> => {
+      await until(gate.checked, latest => isOwner(latest ?? group), signal)
+      const isChanging = (): boolean => this.#changes.pending(id) > 0
+      const change = (decide: Decide): Promise<void> => this.#change(id, {}, decide)
+      await watchPeople({ host, group, peer, isOnline: gate.isOpen, isChanging, change }, signal)
+    }
+    const announce = (): Promise<void> => this.announce(id, peer)
+    await Promise.all([watchOwnCards(host, group, peer, announce, signal), asOwner()])
+  }
+
   #warnOfCard(peer: Peer, error: unknown): void {
     if (peer.stopped().snapshot() === undefined)
       this.#host.warn('this device is not listed in its group yet', error)
@@ -521,16 +533,11 @@ export class DevicePerson {
     const { name } = person
     const shared = { name, device: peer.peerId, link: linkIdOf(invite) }
     const cards = ownCards(group, shared, farewellsIn(group, person))
-    // `announced` is what this device has last written. While it is unchanged, no card is written
-    // again. It includes the replica id, because a storage that was emptied has a new one, and may
-    // have lost its cards before they were sent.
+    await keepCards(host, peer, group, invite, cards)
+    // `announced` is what this device has last written. It includes the replica id, because a
+    // storage that was emptied has a new one, and may have lost its cards before they were sent.
     const announced = { name, replicaId: peer.replicaId, cards: JSON.stringify(cards) }
-    // With the option `history`, `keep` signs and writes the cards. `announced` leaves the
-    // signatures out, or a tab with that option and a tab without it would keep rewriting each
-    // other's cards.
-    await host.signedCards?.keep(peer, group, invite, cards)
     if (!hasSameJsonText(announced, membershipOf(group).link.announced)) {
-      if (!host.signedCards) await Promise.all(cards.map(card => writeCard(peer, card)))
       await updateGroup(host, { ...group, invite }, latest =>
         withLinkState(latest, { announced, ...(isJoining(latest) && { card: 'unsent' }) })
       )

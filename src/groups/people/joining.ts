@@ -13,6 +13,7 @@
 import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { isSignedFor } from '../../relay-formats/signature.ts'
+import type { Invite } from '../../store/api/invite.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { portableCipher } from '../../store/mailbox/format/cipher.ts'
 import { mailboxKeys } from '../../store/mailbox/format/keys.ts'
@@ -22,8 +23,9 @@ import { keyBytes } from '../../store/support/key-input.ts'
 import { until } from '../../store/support/live.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { cardItemOf, directoryList, ownCards } from './cards/directory.ts'
+import { signCard } from './cards/signed-cards.ts'
 import { farewellsIn } from './former-ids.ts'
-import type { KnownGroup, PeopleHost } from './records/host.ts'
+import type { Card, KnownGroup, PeopleHost } from './records/host.ts'
 import {
   groupWithId,
   isOwner,
@@ -85,10 +87,8 @@ export async function sendEarlyCard(
     group.invite.cluster === invite.cluster &&
     isJoining(group) &&
     membershipOf(group).link.announced === undefined
-  const { environment, isSigned = isSignedFor } = host
-  const [relay] = host.relays ?? invite.relays
-  if (relay === undefined || !isNeededBy(started)) return
-  await updateGroup(host, started, latest => withSomeKey(latest, environment))
+  if (!isNeededBy(started)) return
+  await updateGroup(host, started, latest => withSomeKey(latest, host.environment))
   const [group, person] = await Promise.all([groupWithId(host, started.id), host.person.read()])
   const shared = { name: person.name, device, link: linkIdOf(invite) }
   const cards = ownCards(group, shared, farewellsIn(group, person))
@@ -96,6 +96,21 @@ export async function sendEarlyCard(
   // sent early.
   const card = cards.find(({ sameAs }) => sameAs === undefined)
   if (card === undefined || !isNeededBy(group)) return
+  const isNeeded = async (): Promise<boolean> => isNeededBy(await groupWithId(host, group.id))
+  if (await sendLoneCard(host, invite, await signCard(host, group, card), isNeeded))
+    await markSent(host, group)
+}
+
+/** Appends a card to the link's mailbox without a peer. Resolves to true if the mailbox has it. */
+export async function sendLoneCard(
+  host: PeopleHost,
+  invite: Invite,
+  card: Card,
+  isNeeded: () => Promise<boolean> = async () => true
+): Promise<boolean> {
+  const { environment, isSigned = isSignedFor } = host
+  const [relay] = host.relays ?? invite.relays
+  if (relay === undefined) return false
   const keys = mailboxKeys(invite.secret, invite.cluster)
   const writer = {
     environment,
@@ -106,21 +121,21 @@ export async function sendEarlyCard(
   // The peer will write its own card. A random suffix gives this one another key, so they never
   // conflict.
   const key = keyBytes([directoryList, `${cardItemOf(card)} ${toHex(environment.randomBytes(4))}`])
-  const text = JSON.stringify((await host.signedCards?.sign(group, card)) ?? card)
+  const text = JSON.stringify(card)
   try {
     // A segment signs the names of the segments before it. Another member may have appended one
     // since the last attempt, so each attempt reads the mailbox again and builds a new segment.
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const segment = await loneSegment(writer, key, utf8(text))
-      if (segment === undefined || !isNeededBy(await groupWithId(host, group.id))) return
+      if (segment === undefined || !(await isNeeded())) return false
       const { status } = await writer.port.append(segment)
-      if (status === 'stored') return await markSent(host, group)
-      if (status === 'full') return
+      if (status === 'stored' || status === 'full') return status === 'stored'
     }
   } catch (error) {
-    // The peer meets the same problem of the mailbox, reports it, and sends its own card later.
+    // A newcomer's peer sends its own card later, and an owner writes that of a leaver.
     if (!isStoreError(error)) throw error
   }
+  return false
 }
 
 function markSent(host: PeopleHost, group: KnownGroup): Promise<void> {

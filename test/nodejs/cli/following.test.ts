@@ -6,7 +6,8 @@ import { httpMailbox } from '../../../src/adapters/mailbox/http-mailbox.ts'
 import { systemClock } from '../../../src/adapters/system/system-clock.ts'
 import { createInvite, createPeer, inviteLink } from '../../../src/entry/nodejs.ts'
 import { startRelay } from '../../../src/entry/relay.ts'
-import { allEntries, currentEntries, peopleOf } from '../../../src/groups/people/cards/directory.ts'
+import { allEntries, currentEntries } from '../../../src/groups/people/cards/directory.ts'
+import { believedPeople } from '../../../src/groups/people/cards/signed-cards.ts'
 import { newPerson, type KnownGroup, type Stored } from '../../../src/groups/people/records/host.ts'
 import { groupWithId } from '../../../src/groups/people/records/membership.ts'
 import { StandaloneDevice } from '../../../src/groups/people/standalone-device.ts'
@@ -87,7 +88,7 @@ test('an always-on copy follows a group with roles, also as a viewer, until it i
   const putAtCopy = () => runCommand(['put', 'rum', '--value', 'there', '--data', data])
   const listedCopy = async () => {
     const entries = await allEntries(await ada.open('flat'))
-    return peopleOf(await groupWithId(ada.host, 'flat'), entries).members.at(-1)
+    return (await believedPeople(ada.host, await groupWithId(ada.host, 'flat'), entries)).members.at(-1)
   }
   const copy = start()
   await untilListed()

@@ -16,15 +16,14 @@ import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { storageLinkOf } from '../../../src/store/peer/left-links.ts'
 import type { DevicePerson } from '../../../src/groups/people/device-person.ts'
 import {
-  believedPeople,
   directoryEntriesMax,
   directoryList
 } from '../../../src/groups/people/cards/directory.ts'
+import { believedPeople } from '../../../src/groups/people/cards/signed-cards.ts'
 import {
   newPerson,
   type KnownGroup,
   type OwnPerson,
-  type PeopleHost,
   type Stored
 } from '../../../src/groups/people/records/host.ts'
 import { StandaloneDevice } from '../../../src/groups/people/standalone-device.ts'
@@ -59,8 +58,6 @@ export class PersonDevice {
   isAsleep = false
   /** The device's timers fire at multiples of this time, as in a hidden tab. Its disk is not slowed. */
   timerGrainMs = 0
-  /** If this is set, the device has the option `history` from its next start on. */
-  signedCards: PeopleHost['signedCards']
   /** While this is true, the device takes writes after its person's removal, as a modified page would. */
   ignoresRemoval = false
   readonly #cluster: Cluster
@@ -121,6 +118,16 @@ export class PersonDevice {
     return believedPeople(this.app.host, this.group, entries)
   }
 
+  /** Takes the steps of `groups.forget`, except that it does not look for unsent edits. */
+  async forget(isForced = false): Promise<void> {
+    const { app, group } = this
+    await app.person.beforeForget(group.id, isForced)
+    await (await app.open(group.id)).forget({ force: true, timeoutMs: 0 })
+    const last = await app.person.markForgotten(group.id)
+    await app.host.groups.update(groups => groups.filter(({ id }) => id !== group.id))
+    await app.person.sendFarewells(last)
+  }
+
   crash(): void {
     this.#running = undefined
     this.storages.crash()
@@ -163,7 +170,6 @@ export class PersonDevice {
         randomBytes: length => Uint8Array.from({ length }, () => this.#random.below(256))
       },
       relays: undefined,
-      signedCards: this.signedCards,
       groups: stored('groups'),
       person: stored('person'),
       mailbox: (url, id): RemoteMailbox => {

@@ -264,7 +264,7 @@ export class DeviceGroups implements InnerGroups {
   }
 
   async #forget(id: string, isForced: boolean): Promise<void> {
-    if (!isForced) await this.#people?.beforeForget(id)
+    await this.#people?.beforeForget(id, isForced)
     const record = recordWithId(await this.#records.read(), id)
     await this.#peers.during(record, async peer => {
       if (peer.cluster !== record.invite.cluster) throw replacedError()
@@ -276,9 +276,10 @@ export class DeviceGroups implements InnerGroups {
         )
       await forgetData(peer, this.#records, record, this.#features, isForced)
       await deleteStrayDatabases(this.#records, record)
-      await this.#people?.markForgotten(id)
+      const sayFarewell = await this.#people?.markForgotten(id)
       // The secret goes last, so that no crash leaves data which nothing can open or delete.
       await this.#records.delete(record)
+      await sayFarewell?.()
     })
   }
 

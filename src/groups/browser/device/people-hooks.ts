@@ -100,10 +100,13 @@ export interface PeopleHooks {
     old: LeftStorage,
     open: (link: Invite, storage: Invite, more: Partial<PeerOptions>) => Promise<Peer>
   ): Promise<void>
-  /** Rejects if forgetting the group would leave other members without an owner. */
-  beforeForget(id: string): Promise<void>
-  /** Keeps the keyring from bringing back a group that this device is about to forget. */
-  markForgotten(id: string): Promise<void>
+  /** Unless `isForced`, rejects if the group counts on this person as an owner. */
+  beforeForget(id: string, isForced: boolean): Promise<void>
+  /**
+   * Keeps the keyring from bringing back a group that this device is about to forget. Call the
+   * result once the record is deleted. It tells the group that she has left, and never rejects.
+   */
+  markForgotten(id: string): Promise<() => Promise<void>>
   /** Tells the other tabs and the keyring that a group's record has changed. */
   recordsChanged(): void
 }

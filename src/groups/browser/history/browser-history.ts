@@ -14,7 +14,7 @@ import { GroupHistory } from '../../history/group-history.ts'
 import { realEnvironment } from '../../../store/support/environment.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import type { AttachableFeature } from '../device/features.ts'
-import { signedPeople } from '../people/signed-people.ts'
+import { groupSigning } from '../../people/cards/signing.ts'
 import { consoleLogger } from '../../../store/support/console-logger.ts'
 
 export const browserHistory: AttachableFeature<GroupHistoryCalls> & {
@@ -23,7 +23,6 @@ export const browserHistory: AttachableFeature<GroupHistoryCalls> & {
   feature: 'history',
   attach: ({ people, options }) => {
     assert(people !== undefined, 'openGroups refuses history without people')
-    const signingOf = signedPeople(people)
     const history = new GroupHistory()
     const flush = (peer: Peer): Promise<undefined> => history.flush(peer).then(() => undefined)
     return {
@@ -31,7 +30,7 @@ export const browserHistory: AttachableFeature<GroupHistoryCalls> & {
       // This `record` is no record of a change, but the row that the browser stores for the group.
       started: (record, peer) => {
         history.started(peer, {
-          signing: signingOf(record),
+          signing: groupSigning(people.host, record),
           environment: realEnvironment,
           warn: (message, error) =>
             (options.logger ?? consoleLogger).warn(message, { reason: reasonOf(error) })

@@ -15,6 +15,7 @@ import { reasonOf } from '../../../store/support/text.ts'
 import { droppedUrlsOf, newlyDroppedRelays } from '../device/dropped-relays.ts'
 import { hasSameLink, type GroupRecord } from '../device/group-records.ts'
 import type { PeopleDependencies } from '../device/people-hooks.ts'
+import { personSignatures } from './person-signatures.ts'
 import { storedPerson } from './stored-person.ts'
 import { consoleLogger } from '../../../store/support/console-logger.ts'
 
@@ -45,6 +46,7 @@ export function browserHost(
     },
     mailbox: (relay, id) => httpMailbox(relay, id, systemClock()),
     isSigned,
+    signatures: personSignatures(),
     during,
     unsentFileTest: async storage => (await files()?.unsentFileTest(storage)) ?? (() => false),
     warn: (message, error) =>

@@ -162,6 +162,7 @@ class BrowserPeople implements PeopleHooks {
 
   syncKeyring(): Promise<void> {
     this.#hasStartedKeyringSync = true
+    if (this.#keyringSync === undefined) void this.#person.sendFarewells()
     return (this.#keyringSync ??= this.#trySync('always').finally(
       () => (this.#keyringSync = undefined)
     ))
@@ -188,12 +189,13 @@ class BrowserPeople implements PeopleHooks {
   readonly setAside: PeopleHooks['setAside'] = (id, peer, old, open) =>
     setStorageAside(this.host, id, peer, old, open)
 
-  beforeForget(id: string): Promise<void> {
-    return this.#person.beforeForget(id)
+  beforeForget(id: string, isForced: boolean): Promise<void> {
+    return this.#person.beforeForget(id, isForced)
   }
 
-  markForgotten(id: string): Promise<void> {
-    return this.#person.markForgotten(id)
+  async markForgotten(id: string): Promise<() => Promise<void>> {
+    const group = await this.#person.markForgotten(id)
+    return () => this.#person.sendFarewells(group)
   }
 
   /**

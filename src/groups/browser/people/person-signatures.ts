@@ -1,5 +1,5 @@
 /**
- * Signs and verifies with a person's Ed25519 key, for the option `history`. It uses WebCrypto where
+ * Signs and verifies with a person's Ed25519 key. It uses WebCrypto where
  * that has Ed25519, because it is faster, and otherwise the library noble.
  *
  * Implementations of Ed25519 disagree on some crafted signatures. Eve could sign a change that
@@ -13,7 +13,7 @@ import { importSeed, verifySignature } from '../../../adapters/identity/web-ed25
 import { nextTask } from '../../../adapters/system/next-task.ts'
 import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { isKey, keyBytesOf, type KeyPair } from '../../people/keys/person-key.ts'
-import type { Signatures } from '../../people/cards/signing.ts'
+import type { Signatures } from '../../people/keys/signatures.ts'
 import { Mutex } from '../../../store/support/mutex.ts'
 
 const { p: fieldOrder, n: groupOrder } = ed25519.Point.CURVE()

@@ -11,7 +11,8 @@
  * - An open invitation, which is stored at the one relay that its link names.
  */
 import type { Peer } from '../../../store/api/peer.ts'
-import { currentEntries, directoryOf } from '../../people/cards/directory.ts'
+import { currentEntries } from '../../people/cards/directory.ts'
+import { readDirectory } from '../../people/cards/signed-cards.ts'
 import type { KnownGroup, PeopleHost } from '../../people/records/host.ts'
 import { invitationEntriesIn, isOpen } from '../../people/formats/invitation-list.ts'
 import { keyringRegisters } from '../../people/keyrings/keyring-sync.ts'
@@ -34,7 +35,7 @@ export async function partsOnlyAtRelay(
   // If the app has the option `relays`, that option overrides the relays in any link.
   const doLinksNameRelays = host.relays === undefined
   const hasGroupLeftRelay = doLinksNameRelays && !group.invite.relays.some(isOld)
-  const absentCount = hasGroupLeftRelay ? await countAbsentMembers(group, peer) : 0
+  const absentCount = hasGroupLeftRelay ? await countAbsentMembers(host, group, peer) : 0
   if (absentCount > 0)
     missing.push({
       kind: 'members',
@@ -81,8 +82,9 @@ async function hasKeyringsElsewhere(
  * link. So a member without a card under the current link is absent. Viewers cannot write cards,
  * and are not counted.
  */
-async function countAbsentMembers(group: KnownGroup, peer: Peer): Promise<number> {
-  const { cards, people, mainIdOf } = directoryOf(group, await currentEntries(peer, group))
+async function countAbsentMembers(host: PeopleHost, group: KnownGroup, peer: Peer): Promise<number> {
+  const entries = await currentEntries(peer, group)
+  const { cards, people, mainIdOf } = await readDirectory(host, group, entries)
   // A person can have several keys. `mainIdOf` maps each to the id under which she is listed.
   const arrived = new Set([ownIdIn(group), ...cards.map(({ person }) => mainIdOf(person))])
   return people.filter(({ id, role }) => role !== 'viewer' && !arrived.has(id)).length

@@ -7,21 +7,22 @@
  *
  * A person is a member if the roster lists her, or if she has a card under the current link. So Ben
  * joins by opening the link and writing a card. When Ada removes Cy, the group gets a new link,
- * whose id Cy cannot predict, so no card that Cy wrote beforehand brings her back. Cards are never
- * deleted, because they also name the writers of old edits.
+ * whose id Cy cannot predict, so no card that Cy wrote beforehand brings her back. An honest page
+ * never deletes a card, because it also names the writer of old edits. Others may, so an owner's
+ * device remembers whom it has seen (`../owners/people-watch.ts`).
  *
- * Two more rules keep a person from being listed twice. If she has several keys, their cards point
- * to one *main id* by `sameAs`. If she has left and rejoined under a new key, her card retires the
- * old id by a signed *farewell* (`../keys/farewell.ts`).
+ * If a person has several keys, their cards point to one *main id* by `sameAs`. If she has left, a
+ * card retires her id by a signed *farewell* (`../keys/farewell.ts`).
  *
- * `directoryOf` decides who is a member, and `peopleOf` adds the names that a page shows.
+ * `directoryOf` decides who is a member, and `peopleOf` adds the names that a page shows. Both take
+ * cards whose claims are verified, so other files call them through `signed-cards.ts`.
  */
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { GroupPeople, Person } from '../../api/people.ts'
 import type { RangeEntry } from '../../../store/api/requests.ts'
-import { farewellsPerCardMax, retiredIds, type Farewell } from '../keys/farewell.ts'
-import { laterText, noText, type Card, type KnownGroup, type PeopleHost } from '../records/host.ts'
+import { farewellsPerCardMax, isFarewell, type Farewell } from '../keys/farewell.ts'
+import { laterText, noText, type Card, type KnownGroup } from '../records/host.ts'
 import { shownInvitations } from '../formats/invitation-list.ts'
 import { lockoutsField } from '../records/lockout-request.ts'
 import {
@@ -41,14 +42,13 @@ import {
   peopleMax,
   type ListedPerson
 } from '../formats/roster.ts'
-import { sameAsSignatures, signedClaims, type SameAsClaim } from '../keys/same-person.ts'
+import { sameAsSignatures, type SameAsClaim } from '../keys/same-person.ts'
 import {
   isCount,
   isFormatOne,
   listOf,
   objectOf,
   optional,
-  parsed,
   textUpTo
 } from '../../../dynamo/core/json-shapes.ts'
 
@@ -65,7 +65,7 @@ export const isCard = objectOf<Card>({
   signatures: optional(listOf(textUpTo(128), 2)),
   signature: optional(textUpTo(128)),
   farewells: optional(
-    listOf(objectOf<Farewell>({ id: isKey, signature: textUpTo(128) }), farewellsPerCardMax)
+    listOf(isFarewell, farewellsPerCardMax)
   )
 })
 
@@ -86,6 +86,12 @@ export function ownCards(
       key !== main && { sameAs: main.id, signatures: sameAsSignatures(key, main) }),
     ...(key === main && farewells.length > 0 && { farewells })
   }))
+}
+
+/** Returns a card that only says that somebody has left. It belongs to no device. */
+export function farewellCardOf({ invite }: KnownGroup, farewells: readonly Farewell[]): Card {
+  const person = farewells[0]?.id ?? ''
+  return { format: 1, person, name: noText, device: 'left', link: linkIdOf(invite), farewells }
 }
 
 /** Returns the name of a card's item. It begins with the link, so that one range has a link's cards. */
@@ -113,9 +119,12 @@ export async function currentEntries(
   peer: Peer,
   { invite }: KnownGroup
 ): Promise<readonly RangeEntry[]> {
-  const from = `${linkIdOf(invite)} `
-  const range = { from, to: `${from}~`, limit: directoryEntriesMax }
-  return (await peer.range(directoryList, range)).entries
+  return (await peer.range(directoryList, itemsFrom(`${linkIdOf(invite)} `))).entries
+}
+
+/** Returns the range of the items that begin with `prefix`. */
+export function itemsFrom(prefix: string): { from: string; to: string; limit: number } {
+  return { from: prefix, to: `${prefix}~`, limit: directoryEntriesMax }
 }
 
 /** Reads the directory's entries under all links. */
@@ -123,24 +132,9 @@ export async function allEntries(peer: Peer): Promise<readonly RangeEntry[]> {
   return (await peer.range(directoryList, { limit: directoryEntriesMax })).entries
 }
 
-/**
- * Builds the value of `groups.people.of`. With the option `history`, signed cards outrank unsigned
- * ones (`signed-cards.ts`).
- */
-export async function believedPeople(
-  { signedCards }: PeopleHost,
-  group: KnownGroup,
-  entries: readonly RangeEntry[]
-): Promise<GroupPeople> {
-  return signedCards?.peopleOf(group, entries) ?? peopleOf(group, entries)
-}
-
-/** Lists the people by the directory's entries, and takes each card at its word. */
-export function peopleOf(
-  group: KnownGroup,
-  entries: readonly Pick<RangeEntry, 'texts'>[]
-): GroupPeople {
-  const { cards, memberIds, people, mainIdOf } = directoryOf(group, entries)
+/** Lists the people of a directory, and takes each card's name and device at its word. */
+export function peopleOf(group: KnownGroup, directory: Directory): GroupPeople {
+  const { cards, memberIds, people, mainIdOf } = directory
   const ownIds = idsOf(membershipOf(group).keys)
   const names = new Map(Array.from(memberIds, id => [id, noText]))
   const personByDevice = new Map<string, string>()
@@ -183,24 +177,34 @@ export interface Directory {
   readonly people: readonly ListedPerson[]
   /** Maps any key or former id of a person to the id under which she is listed. */
   readonly mainIdOf: (id: string) => string
+  /**
+   * The ids that have signed a farewell. An owner among them is still one of the `people`, because
+   * she may have kept the owners' key.
+   */
+  readonly leavers: ReadonlySet<string>
+  /** True if there are more cards than a group can have, so that a newcomer may be missing. */
+  readonly isFlooded: boolean
 }
 
-/** Parses the directory's entries, and works out who is a member. */
-export function directoryOf(
-  group: KnownGroup,
-  entries: readonly Pick<RangeEntry, 'texts'>[]
-): Directory {
-  const cards = entries.flatMap(({ texts }) => texts.flatMap(text => parsed(text, isCard) ?? []))
+/** Works out who is a member. The cards' `sameAs` and `farewells` must have been verified. */
+export function directoryOf(group: KnownGroup, cards: readonly Card[]): Directory {
   const link = linkIdOf(group.invite)
-  const present = withoutRetired(
-    cards.filter(card => card.link === link),
-    listedIdsOf(group, cards),
-    group
-  )
-  const mainIdOf = signedMainIdsIn(present.cards, group)
-  const candidates = [...present.listed, ...present.cards.map(({ person }) => person)]
-  const ids = orderedMemberIds(group, candidates.map(mainIdOf))
-  return { cards, memberIds: new Set(ids), people: listedPeople(group, ids, mainIdOf), mainIdOf }
+  const { seenPeople = [], seenLeavers = [] } = membershipOf(group).link
+  const current = cards.filter(card => card.link === link)
+  const farewellIds = current.flatMap(card => card.farewells ?? []).map(({ id }) => id)
+  // A device that still has a key has not left, whatever a thief has signed with that key.
+  const ownIds = idsOf(membershipOf(group).keys)
+  const leavers = new Set([...seenLeavers, ...farewellIds].filter(id => !ownIds.includes(id)))
+  const isThere = (id: string): boolean => !leavers.has(id) || roleOf(group, id) === 'owner'
+  const present = current.filter(({ person, sameAs = person }) => [person, sameAs].every(isThere))
+  const mainIdOf = signedMainIdsIn(present, group)
+  const listed = [...listedIdsOf(group, cards), ...seenPeople].filter(isThere)
+  const candidates = [...listed, ...present.map(({ person }) => person)]
+  const all = orderedMemberIds(group, candidates.map(mainIdOf))
+  const ids = all.slice(0, peopleMax)
+  const people = listedPeople(group, ids, mainIdOf)
+  const isFlooded = all.length > peopleMax
+  return { cards, memberIds: new Set(ids), people, mainIdOf, leavers, isFlooded }
 }
 
 /**
@@ -228,7 +232,7 @@ function orderedMemberIds(group: KnownGroup, ids: readonly string[]): readonly s
     id === group.invite.roster && roleOf(group, id) === undefined
   const members = [...new Set(ids)].filter(id => !isRemovedSelf(id) && !isSharedKey(id))
   const owners = members.filter(id => roleOf(group, id) === 'owner')
-  return [...new Set([...owners, ...members])].slice(0, peopleMax)
+  return [...new Set([...owners, ...members])]
 }
 
 /**
@@ -253,31 +257,7 @@ function listedPeople(
 }
 
 /**
- * Leaves out the ids whose farewell is on a card, with their cards and those of their further keys.
- * An owner's id is never retired.
- */
-function withoutRetired(
-  cards: readonly Card[],
-  listed: readonly string[],
-  group: KnownGroup
-): { readonly cards: readonly Card[]; readonly listed: readonly string[] } {
-  const present = new Set([...listed, ...cards.map(({ person }) => person)])
-  const retired = retiredIds(
-    cards
-      .flatMap(card => card.farewells ?? [])
-      .filter(({ id }) => present.has(id) && roleOf(group, id) !== 'owner')
-  )
-  return {
-    cards: cards.filter(
-      ({ person, sameAs = person }) => !retired.has(person) && !retired.has(sameAs)
-    ),
-    listed: listed.filter(id => !retired.has(id))
-  }
-}
-
-/**
- * Maps keys to main ids. A `sameAs` counts only if both keys have signed
- * it. A person who has lost a device gets a new id by a *lockout*, and her old id maps to the new
+ * Maps keys to main ids. A person who has lost a device gets a new id by a *lockout*, and her old id maps to the new
  * one. A signature of the old id counts for nothing, because the thief of the device may have its
  * key.
  */
@@ -287,10 +267,8 @@ function signedMainIdsIn(cards: readonly Card[], group: KnownGroup): Directory['
       formerIds.map(former => [former, id] as const)
     )
   )
-  const claims = signedClaims(
-    cards.filter(
-      ({ person, sameAs = person }) => !successors.has(person) && !successors.has(sameAs)
-    )
+  const claims = cards.filter(
+    ({ person, sameAs = person }) => !successors.has(person) && !successors.has(sameAs)
   )
   const mainIdOf = mainIdsIn(claims, ids => mainIdAmong(ids, group))
   return id => mainIdOf(successors.get(id) ?? id)

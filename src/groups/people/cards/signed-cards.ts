@@ -1,47 +1,52 @@
 /**
  * Signs and verifies *cards*. A card is a device's entry in the group's list of people, the
- * *directory*, and says whose device it is and what she is called (`directory.ts`). This file is
- * loaded only in an app with the option `history`.
+ * *directory*, and says whose device it is and what she is called (`directory.ts`).
  *
- * Any member can write any card, so Eve could rename Ada, or pass her own device off as Ada's. With
- * this option, Ada signs her cards, and readers follow two rules:
+ * Any member can write any card, so Eve could rename Ada, or pass her own device off as Ada's. So
+ * Ada signs her cards, and readers follow three rules:
  *
  * - For a person's name and for the owner of a device, a signed card outranks each unsigned one.
  * - A person can have several keys, and a card's `sameAs` names another key of the same person.
  *   That claim counts only if both keys have signed it.
+ * - A *farewell* counts only if the key that it retires has signed it.
  *
- * An unsigned card still lists its person, because pages without the option write no other kind.
+ * An unsigned card still lists its person, because old pages write no other kind.
  */
-import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { GroupPeople, Person } from '../../api/people.ts'
 import type { RangeEntry } from '../../../store/api/requests.ts'
 import { utf8 } from '../../../store/support/text.ts'
-import { currentEntries, isCard, peopleOf, writeCard } from './directory.ts'
+import {
+  directoryEntriesMax,
+  directoryList,
+  directoryOf,
+  isCard,
+  itemsFrom,
+  peopleOf,
+  writeCard,
+  type Directory
+} from './directory.ts'
 import {
   laterText,
   noText,
   type Card,
-  type CardSigning,
   type KnownGroup,
+  type PeopleHost,
   type VersionedText
 } from '../records/host.ts'
 import { membershipOf, rosterOf } from '../records/membership.ts'
+import { signedFarewells } from '../keys/farewell.ts'
 import { isKey } from '../keys/person-key.ts'
-import { formerIdsIn, listedIn } from '../formats/roster.ts'
-import { sameAsStatement } from '../keys/same-person.ts'
+import { formerIdsIn, linkIdOf, listedIn } from '../formats/roster.ts'
+import { isSignedByBoth } from '../keys/same-person.ts'
+import { librarySignatures, verifierOf, type Verify } from '../keys/signatures.ts'
 import { hasSameJsonText, parsed } from '../../../dynamo/core/json-shapes.ts'
-import { originOf, type Signatures } from './signing.ts'
+import { originOf } from './signing.ts'
 
-/**
- * One reading of the directory verifies at most this many distinct signatures, and takes the rest
- * as missing. A card has one signature, or three with `sameAs`, so only a flood of cards reaches
- * the bound.
- */
-export const signaturesMax = 2000
-
-type Verify = (id: string, statement: string, signature: string | undefined) => Promise<boolean>
+type Platform = Pick<PeopleHost, 'signatures'>
+type Entries = readonly Pick<RangeEntry, 'texts'>[]
 
 /**
  * Returns the text that a card's signature covers. It leaves out the group's invite link. A device
@@ -53,126 +58,106 @@ function cardStatement(group: KnownGroup, { person, name, device, sameAs }: Card
   return `dynamesh card 1 ${JSON.stringify(fields)}`
 }
 
-export class SignedCards implements CardSigning {
-  readonly #signatures: Signatures
-  /** Caches the results of verifications, oldest first, since each change rereads the directory. */
-  readonly #verdicts = new Map<string, Promise<boolean>>()
+/** Signs one of this device's own cards, with the key of the person that it names. */
+export async function signCard(
+  { signatures = librarySignatures }: Platform,
+  group: KnownGroup,
+  card: Card
+): Promise<Card> {
+  const key = membershipOf(group).keys.find(({ id }) => id === card.person)
+  if (key === undefined) return card
+  return { ...card, signature: toHex(await signatures.sign(key, utf8(cardStatement(group, card)))) }
+}
 
-  constructor(signatures: Signatures) {
-    this.#signatures = signatures
-  }
+/**
+ * Writes those of this device's cards that the directory lacks in signed form. That signs a card of
+ * an old page, and puts back a card that another member has replaced or deleted.
+ *
+ * Only a card that this replica has written counts, and not the early card of a first visit
+ * (`../joining.ts`). The cards' writers tell which replicas belong to members
+ * (`../edits/member-dots.ts`).
+ */
+export async function keepCards(
+  host: Platform,
+  peer: Peer,
+  group: KnownGroup,
+  link: Invite,
+  cards: readonly Card[]
+): Promise<void> {
+  const range = itemsFrom(`${linkIdOf(link)} ${peer.peerId} `)
+  const own = (await peer.range(directoryList, range)).entries
+    .flatMap(({ siblings }) => siblings)
+    .filter(({ writerReplica }) => writerReplica === peer.replicaId)
+    .flatMap(({ text }) => parsed(text, isCard) ?? [])
+  // Safari's signatures are randomized, so a stored signature is verified, and not compared.
+  const stored = await signedAmong(host, group, own)
+  const contentOf = (card: Card): unknown => [cardStatement(group, card), card.link, card.farewells]
+  for (const card of cards)
+    if (!stored.some(each => hasSameJsonText(contentOf(each), contentOf(card))))
+      await writeCard(peer, await signCard(host, group, card))
+}
 
-  /** Signs one of this device's own cards, with the key of the person that it names. */
-  async sign(group: KnownGroup, card: Card): Promise<Card> {
-    const signAs = async (id: string, statement: string): Promise<string> => {
-      const key = membershipOf(group).keys.find(each => each.id === id)
-      return key === undefined ? '' : toHex(await this.#signatures.sign(key, utf8(statement)))
-    }
-    const { person, sameAs } = card
-    const signature = await signAs(person, cardStatement(group, card))
-    if (sameAs === undefined) return { ...card, signature }
-    const claim = sameAsStatement(person, sameAs)
-    const signatures = await Promise.all([person, sameAs].map(id => signAs(id, claim)))
-    return { ...card, signatures, signature }
-  }
+/** Parses the directory's entries, and works out who is a member from what they prove. */
+export async function readDirectory(
+  host: Platform,
+  group: KnownGroup,
+  entries: Entries
+): Promise<Directory> {
+  const verify = verifierOf(host.signatures)
+  const cards: Card[] = []
+  // One card is verified at a time, so that a long directory does not block the page's main thread.
+  for (const card of cardsIn(entries)) cards.push(await provenCard(card, verify))
+  const directory = directoryOf(group, cards)
+  return entries.length < directoryEntriesMax ? directory : { ...directory, isFlooded: true }
+}
 
-  /**
-   * Writes those of this device's cards that the directory lacks in signed form. That signs a card
-   * of an earlier visit, and puts back a card that another member has replaced or deleted.
-   *
-   * Only a card that this replica has written counts, and not the early card of a first visit
-   * (`../joining.ts`). The cards' writers tell which replicas belong to members
-   * (`../edits/member-dots.ts`).
-   */
-  async keep(peer: Peer, group: KnownGroup, link: Invite, cards: readonly Card[]): Promise<void> {
-    const entries = await currentEntries(peer, { ...group, invite: link })
-    const own = entries
-      .flatMap(({ siblings }) => siblings)
-      .filter(({ writerReplica }) => writerReplica === peer.replicaId)
-      .flatMap(({ text }) => parsed(text, isCard) ?? [])
-      .filter(({ device }) => device === peer.peerId)
-    // Safari's signatures are randomized, so a stored signature is verified, and not compared.
-    const verify = this.#verifier()
-    const stored = await Promise.all(own.map(card => verifiedCard(group, card, verify)))
-    const contentOf = (card: Card): unknown => [
-      cardStatement(group, card),
-      card.link,
-      card.farewells
-    ]
-    const isStored = (card: Card): boolean =>
-      stored.some(
-        each => each.signature !== undefined && hasSameJsonText(contentOf(each), contentOf(card))
-      )
-    for (const card of cards)
-      if (!isStored(card)) await writeCard(peer, await this.sign(group, card))
-  }
+/** Builds the value of `groups.people.of`. */
+export async function believedPeople(
+  host: Platform,
+  group: KnownGroup,
+  entries: Entries
+): Promise<GroupPeople> {
+  const people = peopleOf(group, await readDirectory(host, group, entries))
+  // A *lockout* gives a person a new key after she has lost a device. The thief of that device
+  // still has the old key, so a signature by a former id is void.
+  const formerIds = new Set(formerIdsIn(rosterOf(group)))
+  const cards = cardsIn(entries).filter(({ person }) => !formerIds.has(person))
+  return withSignedCards(group, people, (await signedAmong(host, group, cards)).map(withSafeDevice))
+}
 
-  /** Returns the directory's entries, with all that fails verification taken off their cards. */
-  async believed(group: KnownGroup, entries: readonly RangeEntry[]): Promise<RangeEntry[]> {
-    const verify = this.#verifier()
-    const believed: RangeEntry[] = []
-    // One card is verified at a time, so that a long directory does not block the page's main
-    // thread.
-    for (const entry of entries) {
-      const texts: (string | undefined)[] = []
-      for (const text of entry.texts) {
-        const card = parsed(text, isCard)
-        texts.push(card ? JSON.stringify(await verifiedCard(group, card, verify)) : text)
-      }
-      believed.push({ ...entry, texts })
-    }
-    return believed
-  }
+function cardsIn(entries: Entries): readonly Card[] {
+  return entries.flatMap(({ texts }) => texts.flatMap(text => parsed(text, isCard) ?? []))
+}
 
-  /** Works like `peopleOf` in `directory.ts`, but a signed name or device wins. */
-  async peopleOf(group: KnownGroup, entries: readonly RangeEntry[]): Promise<GroupPeople> {
-    const believed = await this.believed(group, entries)
-    const signed = believed
-      .flatMap(({ texts }) => texts.flatMap(text => parsed(text, isCard) ?? []))
-      .filter(({ signature }) => signature !== undefined)
-    return withSignedCards(group, peopleOf(group, believed), signed)
-  }
+async function signedAmong(
+  host: Platform,
+  group: KnownGroup,
+  cards: readonly Card[]
+): Promise<readonly Card[]> {
+  const verify = verifierOf(host.signatures)
+  const signed: Card[] = []
+  for (const card of cards)
+    if (await verify(card.person, cardStatement(group, card), card.signature)) signed.push(card)
+  return signed
+}
 
-  /** Returns a verifier for one reading of the directory, with a budget of `signaturesMax`. */
-  #verifier(): Verify {
-    const seen = new Set<string>()
-    return async (id, statement, signature) => {
-      const bytes = fromHex(signature ?? '')
-      if (bytes?.length !== 64) return false
-      const key = `${id} ${signature} ${statement}`
-      if (seen.size >= signaturesMax && !seen.has(key)) return false
-      seen.add(key)
-      const verdicts = this.#verdicts
-      const verdict = verdicts.get(key) ?? this.#signatures.verify(id, utf8(statement), bytes)
-      verdicts.set(key, verdict)
-      const [oldest = key] = verdicts.keys()
-      if (verdicts.size > 4 * signaturesMax) verdicts.delete(oldest)
-      return verdict
-    }
+/** Returns the card without a `sameAs` or a farewell that is unproven. */
+async function provenCard(card: Card, verify: Verify): Promise<Card> {
+  const { sameAs, farewells, ...plain } = withSafeDevice(card)
+  return {
+    ...plain,
+    ...(sameAs !== undefined && (await isSignedByBoth(card, verify)) && { sameAs }),
+    ...(farewells && { farewells: await signedFarewells(farewells, verify) })
   }
 }
 
-/** Returns the card without a `signature` that is false, and without a `sameAs` that is unproven. */
-async function verifiedCard(group: KnownGroup, card: Card, verify: Verify): Promise<Card> {
-  const { signature, sameAs, signatures = [], ...plain } = card
-  const { person, device } = plain
-  // A *lockout* gives a person a new key after she has lost a device. The thief of that device
-  // still has the old key, so a signature by a former id is void.
-  const isFormerId = formerIdsIn(rosterOf(group)).includes(person)
-  const isSigned = !isFormerId && (await verify(person, cardStatement(group, card), signature))
-  const isSamePerson =
-    sameAs !== undefined &&
-    (await verify(person, sameAsStatement(person, sameAs), signatures[0])) &&
-    (await verify(sameAs, sameAsStatement(person, sameAs), signatures[1]))
-  return {
-    ...plain,
-    // `personOf` takes the id of a person or of a device. If Eve's card could give Ada's id as its
-    // device, Ada's edits would be shown under Eve's name. So a device that has the form of a
-    // person's id (`isKey`) is dropped.
-    device: isKey(device) ? 'none' : device,
-    ...(isSamePerson && { sameAs, signatures }),
-    ...(isSigned && signature !== undefined && { signature })
-  }
+/**
+ * `personOf` takes the id of a person or of a device. If Eve's card could give Ada's id as its
+ * device, Ada's edits would be shown under Eve's name. So a device that has the form of a person's
+ * id is dropped.
+ */
+function withSafeDevice(card: Card): Card {
+  return isKey(card.device) ? { ...card, device: 'none' } : card
 }
 
 /** Corrects `people`, which takes each card at its word, by the cards that are `signed`. */

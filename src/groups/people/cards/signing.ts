@@ -15,14 +15,7 @@ import {
   updateGroup,
   withSomeKey
 } from '../records/membership.ts'
-import type { KeyPair } from '../keys/person-key.ts'
-
-/** Ed25519, as a platform supplies it (`groups/browser/people/person-signatures.ts`). */
-export interface Signatures {
-  readonly sign: (key: KeyPair, bytes: Uint8Array) => Promise<Uint8Array>
-  /** Never rejects: a malformed id or signature gives false. All platforms give the same verdict. */
-  readonly verify: (id: string, bytes: Uint8Array, signature: Uint8Array) => Promise<boolean>
-}
+import { librarySignatures, type Signatures } from '../keys/signatures.ts'
 
 export interface Signer {
   /**
@@ -56,9 +49,9 @@ export function originOf({ invite }: Pick<KnownGroup, 'invite'>): string {
 /** Returns the calls for one group. They need no running peer, so they work in each tab. */
 export function groupSigning(
   host: PeopleHost,
-  group: Pick<KnownGroup, 'id' | 'invite'>,
-  { sign, verify }: Signatures
+  group: Pick<KnownGroup, 'id' | 'invite'>
 ): GroupSigning {
+  const { sign, verify } = host.signatures ?? librarySignatures
   const signer = async (): Promise<Signer | undefined> => {
     const latest = await groupWithId(host, group.id)
     const id = ownIdIn(latest)

@@ -69,7 +69,7 @@ export function editCalls(host: PeopleHost, attachments?: Attachments): EditCall
         // An accepted edit supersedes Cy's original write, which her file names by its dot. But the
         // file is untrusted. If it named a dot of Ben's, accepting the edit would supersede his
         // write. So `accept` ignores the dots that belong to members.
-        const isMemberDot = await memberDotTest(peer, await groupWithId(host, id))
+        const isMemberDot = await memberDotTest(host, peer, await groupWithId(host, id))
         for (const edit of chosen) await accept(peer, edit, isMemberDot)
         // This waits for the accepted edits to reach the mailbox. They are stored on this device,
         // so the call succeeds even if they do not get there in time.

@@ -17,14 +17,15 @@
 import { replicaOf, writerOf } from '../../../dynamo/core/identifiers.ts'
 import type { Dot } from '../../../dynamo/core/versions/dot.ts'
 import type { Peer } from '../../../store/api/peer.ts'
-import { allEntries, isCard, peopleOf } from '../cards/directory.ts'
-import type { KnownGroup } from '../records/host.ts'
+import { allEntries, isCard } from '../cards/directory.ts'
+import { believedPeople } from '../cards/signed-cards.ts'
+import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { retryIfLeaderCloses, replicaEntries } from './replica-entries.ts'
 import { parsed } from '../../../dynamo/core/json-shapes.ts'
 
 /** Resolves to a predicate for dots. It knows only the runs of which this peer has a write. */
-export async function memberDotTest(peer: Peer, group: KnownGroup): Promise<(dot: Dot) => boolean> {
-  const replicas = await memberReplicas(peer, group)
+export async function memberDotTest(host: PeopleHost, peer: Peer, group: KnownGroup): Promise<(dot: Dot) => boolean> {
+  const replicas = await memberReplicas(host, peer, group)
   const mintingIds = new Set<string>()
   const entries = await retryIfLeaderCloses(() => replicaEntries(peer))
   for (const { record } of entries.values())
@@ -37,9 +38,9 @@ export async function memberDotTest(peer: Peer, group: KnownGroup): Promise<(dot
  * Resolves to the ids of the replicas that have written the card of a current member. Owners count
  * as members, and viewers do not.
  */
-async function memberReplicas(peer: Peer, group: KnownGroup): Promise<ReadonlySet<string>> {
+async function memberReplicas(host: PeopleHost, peer: Peer, group: KnownGroup): Promise<ReadonlySet<string>> {
   const entries = await allEntries(peer)
-  const { personOf } = peopleOf(group, entries)
+  const { personOf } = await believedPeople(host, group, entries)
   const cards = entries.flatMap(({ siblings }) => siblings)
   const ofMembers = cards.filter(({ text }) => {
     const person = personOf(parsed(text, isCard)?.person)

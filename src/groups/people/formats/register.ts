@@ -132,13 +132,24 @@ export class Register<Document> {
     names: readonly string[],
     document: Document
   ): Promise<readonly string[] | undefined> {
+    const { kept, header, nonce } = this.#appending(names, document)
+    const name = await this.#store(header, document, nonce)
+    return name === undefined ? undefined : [...kept, name]
+  }
+
+  /** Returns the segment that `append` would send, for a caller who sends it later without a key. */
+  signAppend(names: readonly string[], document: Document): Promise<Uint8Array> {
+    const { header, nonce } = this.#appending(names, document)
+    return this.#seal(header, document, nonce)
+  }
+
+  #appending(names: readonly string[], document: Document) {
     const kept = canGrow(names) ? names : []
     const replaces = names.slice(kept.length).map(segmentNumberOf)
     const header = { ...replacingAll(names), keptDigest: listingDigest(kept), replaces }
     const content = concatBytes(encodeHeader(header), utf8(JSON.stringify(document)))
     const nonce = hmacSha256(this.#keys.readKey, content).slice(0, nonceBytes)
-    const name = await this.#store(header, document, nonce)
-    return name === undefined ? undefined : [...kept, name]
+    return { kept, header, nonce }
   }
 
   /**
@@ -190,11 +201,15 @@ export class Register<Document> {
     document: Document,
     nonce: Uint8Array
   ): Promise<string | undefined> {
+    const segment = await this.#seal(header, document, nonce)
+    return (await isAppended(this.#port, segment)) ? segmentName(header.number, segment) : undefined
+  }
+
+  async #seal(header: SegmentHeader, document: Document, nonce: Uint8Array): Promise<Uint8Array> {
     const cipher = portableCipher(this.#keys)
     const headerBytes = encodeHeader(header)
     const encrypted = await cipher.encrypt(nonce, headerBytes, utf8(JSON.stringify(document)))
-    const segment = await signedSegment(cipher, headerBytes, concatBytes(nonce, encrypted))
-    return (await isAppended(this.#port, segment)) ? segmentName(header.number, segment) : undefined
+    return signedSegment(cipher, headerBytes, concatBytes(nonce, encrypted))
   }
 
   /** Verifies, decrypts and validates the document in a segment. */

@@ -7,9 +7,10 @@
  * claim counts only if both keys have signed it (`../cards/directory.ts`).
  */
 import { ed25519 } from '@noble/curves/ed25519.js'
-import { fromHex, toHex } from '../../../dynamo/core/bytes/bytes.ts'
+import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { utf8 } from '../../../store/support/text.ts'
 import { keyBytesOf, type KeyPair } from './person-key.ts'
+import type { Verify } from './signatures.ts'
 
 /** The claim that `person` is a further key of `sameAs`. */
 export interface SameAsClaim {
@@ -18,12 +19,6 @@ export interface SameAsClaim {
   /** The signatures of `person` and of `sameAs`, in that order. */
   readonly signatures?: readonly string[]
 }
-
-/**
- * `signedClaims` verifies only this many of a group's distinct claims, and ignores the rest. Each
- * takes milliseconds, so a flood of them would freeze the page.
- */
-const verifiedMax = 8
 
 export function sameAsStatement(person: string, sameAs: string): string {
   return `dynamesh same person 1 ${person} ${sameAs}`
@@ -34,23 +29,13 @@ export function sameAsSignatures(further: KeyPair, main: KeyPair): readonly stri
   return [further, main].map(({ seed }) => toHex(ed25519.sign(statement, keyBytesOf(seed))))
 }
 
-/** Returns the claims that both keys have signed. It verifies a repeated claim once. */
-export function signedClaims(claims: readonly SameAsClaim[]): readonly SameAsClaim[] {
-  const distinct = new Map(
-    claims
-      .filter(({ signatures }) => signatures !== undefined)
-      .map(claim => [[claim.person, claim.sameAs, claim.signatures].join(), claim])
-  )
-  return [...distinct.values()].slice(0, verifiedMax).filter(isSignedByBoth)
-}
-
-function isSignedByBoth({ person, sameAs, signatures = [] }: SameAsClaim): boolean {
+export async function isSignedByBoth(
+  { person, sameAs, signatures = [] }: SameAsClaim,
+  verify: Verify
+): Promise<boolean> {
   if (sameAs === undefined) return false
-  const statement = utf8(sameAsStatement(person, sameAs))
-  return [person, sameAs].every((id, index) => {
-    const bytes = fromHex(signatures[index] ?? '')
-    return (
-      bytes?.length === 64 && ed25519.verify(bytes, statement, keyBytesOf(id), { zip215: false })
-    )
-  })
+  const statement = sameAsStatement(person, sameAs)
+  return (
+    (await verify(person, statement, signatures[0])) && verify(sameAs, statement, signatures[1])
+  )
 }

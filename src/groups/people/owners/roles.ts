@@ -8,7 +8,8 @@
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Role } from '../../api/people.ts'
-import { allEntries, believedPeople } from '../cards/directory.ts'
+import { allEntries } from '../cards/directory.ts'
+import { believedPeople } from '../cards/signed-cards.ts'
 import { invitationEntriesIn, isOpen } from '../formats/invitation-list.ts'
 import { ownIdIn, rosterOf } from '../records/membership.ts'
 import type { ChangeContext, Decide } from '../rosters/decision.ts'

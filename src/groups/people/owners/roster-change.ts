@@ -15,19 +15,22 @@
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { reasonOf } from '../../../store/support/text.ts'
-import { currentEntries, directoryOf } from '../cards/directory.ts'
+import { currentEntries } from '../cards/directory.ts'
+import { readFarewells } from '../cards/farewell-register.ts'
+import { readDirectory } from '../cards/signed-cards.ts'
 import { lastWritesIn, withLastWrites, type PersonsLastWrite } from '../edits/last-writes.ts'
 import type { PeopleHost } from '../records/host.ts'
 import { syncInvitations, withInvitations } from '../invitations/invitation-sync.ts'
 import { mayHaveRequests } from '../lockouts/lockout-watch.ts'
 import { collectRequests } from '../lockouts/lockout-register.ts'
-import { groupWithId, isOwner, mustOwn, rosterOf } from '../records/membership.ts'
+import { groupWithId, isOwner, membershipOf, mustOwn, roleOf, rosterOf, withLinkState } from '../records/membership.ts'
 import { awaitedKey } from '../records/lockout-keys.ts'
 import type { Decide } from '../rosters/decision.ts'
 import { attemptsMax, busyError } from '../formats/register.ts'
 import { checkRoster, commit, isBehind, type RosterCheck } from '../rosters/roster-sync.ts'
 import { draftOf, type Draft, type Plan } from '../rosters/roster-plan.ts'
 import { eraseOldMailboxes, visitForwards } from '../rosters/link-cleanup.ts'
+import { checkNewOwners } from './succession.ts'
 
 /** Runs the three steps, and starts again if another device of the owner commits first. */
 export async function changeRoster(
@@ -41,16 +44,22 @@ export async function changeRoster(
     const owner = mustOwn(check.group)
     const draft = await prepare(host, check, decide, isForced)
     if (draft === 'outdated') continue
+    let refusal: StoreError | undefined
     try {
       // If the caller repeats a removal that failed after its commit, the person is gone already,
       // and the draft is `'unchanged'`. Step 3 may still be unfinished, so it runs in that case
       // too.
-      if (draft === 'unchanged' || (await commit(host, check, owner, draft)))
-        return await finish(host, id)
+      if (draft !== 'unchanged') {
+        if (!(await commit(host, check, owner, draft))) continue
+        refusal = await checkNewOwners(host, check.group, draft)
+      }
+      await finish(host, id)
     } catch (cause) {
       const message = `The change may not be at every relay yet. Open the group again when they can be reached. ${reasonOf(cause)}`
       throw new StoreError('ERR_MAILBOX', message, { cause, outcome: 'indeterminate' })
     }
+    if (refusal !== undefined) throw refusal
+    return
   }
   throw busyError()
 }
@@ -75,15 +84,14 @@ async function prepare(
     // A mailbox that was not read whole may have an earlier write that this device lacks. Without
     // the last writes, a removed person is only shown more of her edits, so a failure stops nothing.
     if (isWhole) lastWrites = await lastWritesIn(peer).catch(() => [])
-    const current = await currentEntries(peer, group)
-    // With the option `history`, the owner's page ignores what a card claims without a valid
-    // signature. The roster must list the same people as her page shows, so it ignores that too.
-    return host.signedCards?.believed(group, current) ?? current
+    return currentEntries(peer, group)
   })
   // A move to a newer link can make the fetch fail, so the link is compared before the error
   // counts.
-  await Promise.allSettled([fetched])
-  if ((await groupWithId(host, group.id)).invite.cluster !== group.invite.cluster) return 'outdated'
+  const farewells = readFarewells(host, group)
+  await Promise.allSettled([fetched, farewells])
+  const latest = await groupWithId(host, group.id)
+  if (latest.invite.cluster !== group.invite.cluster) return 'outdated'
   const entries = await fetched
   // A member who has lost a device may have asked for a new key (`../lockouts/lockout.ts`). Such
   // requests lie at the relays under the current link, where nobody looks after the change. So they
@@ -93,10 +101,23 @@ async function prepare(
     await collectRequests(host, group).catch((error: unknown) =>
       host.warn('the requests for lockouts are not read', error)
     )
-  const directory = directoryOf(group, entries)
+  const { seenPeople = [], seenLeavers = [] } = membershipOf(latest).link
+  const posted = await farewells.catch((error: unknown) => {
+    // Whoever has had a link can spoil that register, which must not block her removal.
+    host.warn('the farewells are not read', error)
+    return []
+  })
+  const seen = { seenPeople, seenLeavers: [...seenLeavers, ...posted.map(({ id }) => id)] }
+  const directory = await readDirectory(host, withLinkState(group, seen), entries)
+  if (directory.isFlooded && !isForced) throw floodError()
+  const withoutLeavers = (people: Plan['people']): Plan['people'] =>
+    people.filter(({ id }) => !directory.leavers.has(id))
   const parent = rosterOf(group)
   const current: Plan = {
-    people: directory.people,
+    // A flood is left out whole, so that it does not fill each later roster.
+    people: withoutLeavers(directory.people).filter(
+      ({ id }) => !directory.isFlooded || roleOf(group, id) !== undefined || seenPeople.includes(id)
+    ),
     relays: host.relays ?? group.invite.relays,
     invitations: []
   }
@@ -104,8 +125,18 @@ async function prepare(
   const decided = await decide(current, context)
   if (decided === undefined) return 'unchanged'
   const plan = await withInvitations(decided, context)
-  const draft = await draftOf(group, parent ? [parent] : [], plan, host.environment)
+  // A guest may have left again before any owner has listed her.
+  const people = withoutLeavers(plan.people)
+  const draft = await draftOf(group, parent ? [parent] : [], { ...plan, people }, host.environment)
   return { ...draft, roster: withLastWrites(draft.roster, lastWrites) }
+}
+
+function floodError(): StoreError {
+  return new StoreError(
+    'ERR_QUOTA',
+    'Nothing was changed: a member has flooded the list of people, which may hide a newcomer. With force: true, only the people whom an owner has seen before stay.',
+    { details: { needsForce: true } }
+  )
 }
 
 /**

@@ -23,13 +23,12 @@
 import type { RemoteMailbox } from '../../../dynamo/ports/mailbox.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Peer } from '../../../store/api/peer.ts'
-import type { GroupPeople } from '../../api/people.ts'
-import type { RangeEntry } from '../../../store/api/requests.ts'
 import type { LeftStorage } from '../../../store/peer/left-links.ts'
 import type { Environment } from '../../../store/support/environment.ts'
 import type { Farewell } from '../keys/farewell.ts'
 import type { Claim, InvitationAddress } from '../formats/invitation-list.ts'
 import type { KeyPair } from '../keys/person-key.ts'
+import type { Signatures } from '../keys/signatures.ts'
 import type { SignatureCheck, SignedSegment } from '../formats/register.ts'
 import type { RegisterAddress, Roster } from '../formats/roster.ts'
 import type { StoredEdit } from '../formats/edits-file.ts'
@@ -52,8 +51,8 @@ export interface PeopleHost {
   readonly person: Stored<OwnPerson>
   /** Verifies the signature of a segment. @default the check in plain JavaScript */
   readonly isSigned?: SignatureCheck
-  /** The option `history` sets this before any group opens. Without it, no card is signed. */
-  signedCards?: CardSigning | undefined
+  /** Signs and verifies with a person's key. @default `librarySignatures` */
+  readonly signatures?: Signatures
   mailbox(relay: string, id: string): RemoteMailbox
   /**
    * Runs the peer of a group until `use` settles. The data of the group's replaced links has moved
@@ -69,14 +68,6 @@ export interface PeopleHost {
   warn(message: string, error: unknown): void
 }
 
-/** `../cards/signed-cards.ts` implements and explains these calls. */
-export interface CardSigning {
-  sign(group: KnownGroup, card: Card): Promise<Card>
-  keep(peer: Peer, group: KnownGroup, link: Invite, cards: readonly Card[]): Promise<void>
-  believed(group: KnownGroup, entries: readonly RangeEntry[]): Promise<readonly RangeEntry[]>
-  peopleOf(group: KnownGroup, entries: readonly RangeEntry[]): Promise<GroupPeople>
-}
-
 export interface Card {
   readonly format: 1
   readonly person: string
@@ -90,12 +81,9 @@ export interface Card {
    * The signatures of the keys `person` and `sameAs`, which prove that both are one person's.
    */
   readonly signatures?: readonly string[]
-  /** With the option `history`, `person` signs the card (`../cards/signed-cards.ts`). */
+  /** The signature of `person`, which a card of an old page lacks (`../cards/signed-cards.ts`). */
   readonly signature?: string
-  /**
-   * The person's earlier ids in this group. Ben forgets the group, which deletes his key, and
-   * rejoins under a new key. His old key has signed a *farewell*, so that he is not listed twice.
-   */
+  /** The signed statements of keys that have left the group (`../keys/farewell.ts`). */
   readonly farewells?: readonly Farewell[]
 }
 
@@ -291,6 +279,10 @@ export interface LinkState {
   }
   /** Says whether a mailbox has had a card of this device. Read it through `isJoining`. */
   readonly card?: 'unsent' | 'sent'
+  /** The newcomers whose cards an owner's device has seen (`../owners/people-watch.ts`). */
+  readonly seenPeople?: readonly string[]
+  /** The people whose farewells an owner's device has seen. */
+  readonly seenLeavers?: readonly string[]
 }
 
 /**
@@ -364,6 +356,23 @@ export interface FormerId extends Farewell {
   readonly mayBeInUse: boolean
 }
 
+/** Locates and opens the register of a group's farewells (`../cards/farewell-register.ts`). */
+export interface FarewellAddress {
+  readonly seed: string
+  readonly relays: readonly string[]
+}
+
+/** What a device has yet to tell a group that it has forgotten (`../leaving.ts`). */
+export interface UnsentFarewell extends FarewellAddress {
+  readonly farewells: readonly Farewell[]
+  /** If she was the last owner: the signed and encrypted roster that makes `heir` an owner. */
+  readonly succession?: {
+    readonly heir: string
+    readonly signer: string
+    readonly base64Url: string
+  }
+}
+
 /** What a device stores about its own user, apart from her groups. */
 export interface OwnPerson {
   readonly format: 1
@@ -382,6 +391,7 @@ export interface OwnPerson {
   readonly declined: readonly string[]
   /** Her ids in the groups that this device has forgotten, oldest first (`../former-ids.ts`). */
   readonly formerIds?: readonly FormerId[]
+  readonly unsentFarewells?: readonly UnsentFarewell[]
   /** The invitations that this device is claiming (`../invitations/invitation-claim.ts`). */
   readonly claims?: readonly PendingClaim[]
   /**

@@ -1,5 +1,4 @@
-/** Cards under the option `history`, and what Cy's modified page can still do with them. */
-import { ed25519 } from '@noble/curves/ed25519.js'
+/** Signed cards, and what Cy's modified page can still do with them. */
 import { expect, test } from 'vitest'
 import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import {
@@ -10,33 +9,21 @@ import {
 import type { Card } from '../../../../src/groups/people/records/host.ts'
 import { membershipOf } from '../../../../src/groups/people/records/membership.ts'
 import {
-  keyBytesOf,
   newKeyPair,
   type KeyPair
 } from '../../../../src/groups/people/keys/person-key.ts'
 import { linkIdOf, peopleIn } from '../../../../src/groups/people/formats/roster.ts'
 import { sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
-import { SignedCards } from '../../../../src/groups/people/cards/signed-cards.ts'
+import { signCard } from '../../../../src/groups/people/cards/signed-cards.ts'
 import { sendEarlyCard } from '../../../../src/groups/people/joining.ts'
 import { flat, idOf, namesAt, relayUrl } from './flat.ts'
 
-/** WebCrypto answers in real time, so a simulation signs with the library. */
-const newSignedCards = () =>
-  new SignedCards({
-    sign: async ({ seed }, bytes) => ed25519.sign(bytes, keyBytesOf(seed)),
-    verify: async (id, bytes, signature) => ed25519.verify(signature, bytes, keyBytesOf(id))
-  })
 const keyOf = ({ group }: PersonDevice) => membershipOf(group).keys[0] as KeyPair
 const late = (text: string) => ({ text, version: 1000 })
 
-/** Ada, Ben and Cy have joined without the option, and have each visited once with it. */
 async function signedFlat() {
   const all = await flat()
-  const { world, ada, ben, cy } = all
-  for (const device of [ada, ben, cy]) {
-    device.signedCards = newSignedCards()
-    await world.visit(device)
-  }
+  const { world, cy } = all
   const cardOf = (fields: Partial<Card> & Pick<Card, 'person'>): Card => ({
     format: 1,
     name: late(''),
@@ -46,7 +33,7 @@ async function signedFlat() {
   })
   const signedBy = (key: KeyPair, card: Card, invite = cy.group.invite) => {
     const membership = { ...membershipOf(cy.group), keys: [{ ...key, id: card.person }] }
-    return newSignedCards().sign({ ...cy.group, invite, membership }, card)
+    return signCard({}, { ...cy.group, invite, membership }, card)
   }
   async function forge(...cards: Card[]) {
     const peer = await world.arrive(cy)
@@ -62,19 +49,21 @@ async function signedFlat() {
   return { ...all, cardOf, signedBy, forge, seenBy, deviceOf, newKey }
 }
 
-test('an earlier card is signed at the next visit, and pages without the option take part', async () => {
-  const { world, ada, invite, seenBy, deviceOf } = await signedFlat()
+test('the unsigned card of an old page counts, and is signed at the next visit', async () => {
+  const { world, ada, invite, cardOf, seenBy, deviceOf } = await signedFlat()
   const dee = await world.join('Dee', invite)
-  const { members, personOf } = await seenBy(ada)
-  expect(members.map(each => `${each.name} ${each.isNameSigned}`).toSorted()).toEqual([
-    'Ada true',
-    'Ben true',
-    'Cy true',
-    'Dee false'
-  ])
-  expect(personOf(await deviceOf(dee))?.name).toBe('Dee')
-  expect(await namesAt(dee)).toEqual(['Ada', 'Ben', 'Cy', 'Dee'])
-  expect((await dee.people()).members.some(each => 'isNameSigned' in each)).toBe(false)
+  const [peer, device] = [await world.arrive(dee), await deviceOf(dee)]
+  const name = dee.records.person.name
+  dee.isAsleep = true
+  await world.settled(writeCard(peer, cardOf({ person: idOf(dee), name, device })))
+  const signedAtAda = async () =>
+    (await seenBy(ada)).members.map(each => `${each.name} ${each.isNameSigned}`).toSorted()
+  expect(await signedAtAda()).toEqual(['Ada true', 'Ben true', 'Cy true', 'Dee false'])
+  expect((await ada.people()).personOf(device)?.name).toBe('Dee')
+  dee.crash()
+  dee.isAsleep = false
+  await world.visit(dee)
+  expect(await signedAtAda()).toContain('Dee true')
 })
 
 test('a person renames herself offline, and a visit without a change writes no card', async () => {
@@ -128,7 +117,6 @@ test('two devices that joined before they were linked are one person', async () 
   const { world, ada, ben, invite, seenBy } = await signedFlat()
   const tablet = await world.join('Ben', invite)
   const ids = [idOf(ben), idOf(tablet)]
-  tablet.signedCards = newSignedCards()
   await world.link(ben, tablet)
   await world.closeAll(1000)
   for (const device of [tablet, ben, tablet]) await world.visit(device)
@@ -150,11 +138,12 @@ test("no member takes over another's device", async () => {
 
 test('a card that a member has replaced shows as unsigned, until its device puts it back', async () => {
   const { world, ada, ben, cardOf, forge, seenBy, deviceOf } = await signedFlat()
-  await forge(cardOf({ person: idOf(ben), name: late('Fool'), device: await deviceOf(ben) }))
+  const device = await deviceOf(ben)
+  ben.crash()
+  await forge(cardOf({ person: idOf(ben), name: late('Fool'), device }))
   const benAtAda = async () => (await seenBy(ada)).personOf(idOf(ben))
   expect(await benAtAda()).toMatchObject({ name: 'Fool', isNameSigned: false })
   await world.closeAll(1000)
-  await world.visit(ben)
   await world.visit(ben)
   expect(await benAtAda()).toMatchObject({ name: 'Ben', isNameSigned: true })
 })
@@ -191,7 +180,6 @@ test('a malformed card changes nothing', async () => {
 test("a newcomer's peer writes a card although her early card has arrived", async () => {
   const { world, invite } = await flat()
   const dee = world.newDevice()
-  dee.signedCards = newSignedCards()
   dee.add(invite)
   const peer = await dee.storages.open(invite)
   await world.settled(sendEarlyCard(dee.app.host, dee.group, peer.peerId))

@@ -28,7 +28,8 @@ import {
   ownersKeyIn,
   type Roster
 } from '../../../../src/groups/people/formats/roster.ts'
-import { sameAsSignatures, signedClaims } from '../../../../src/groups/people/keys/same-person.ts'
+import { verifierOf } from '../../../../src/groups/people/keys/signatures.ts'
+import { isSignedByBoth, sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
 import * as node from './by-node-crypto.ts'
 import vectors from './format-2.json' with { type: 'json' }
 
@@ -76,9 +77,10 @@ describe('the sources', () => {
     expect(listedIn(amendment, first).at(-1)?.name).toBeUndefined()
   })
 
-  test('sign and verify that two keys are one person', () => {
+  test('sign and verify that two keys are one person', async () => {
     expect(sameAsSignatures(keys.gran, keys.ada)).toEqual(sameAs.signatures)
-    expect(signedClaims([sameAs, { ...sameAs, sameAs: keys.ben.id }])).toEqual([sameAs])
+    expect(await isSignedByBoth(sameAs, verifierOf())).toBe(true)
+    expect(await isSignedByBoth({ ...sameAs, sameAs: keys.ben.id }, verifierOf())).toBe(false)
   })
 
   test("read an invitation's link, offer, claim and ending", async () => {

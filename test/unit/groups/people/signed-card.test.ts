@@ -9,7 +9,8 @@ import { newSecret } from '../../../../src/store/engine/input/secret.ts'
 import type { Card } from '../../../../src/groups/people/records/host.ts'
 import { withKeys } from '../../../../src/groups/people/records/membership.ts'
 import { keyBytesOf, keyPairOf } from '../../../../src/groups/people/keys/person-key.ts'
-import { SignedCards, signaturesMax } from '../../../../src/groups/people/cards/signed-cards.ts'
+import { signaturesMax } from '../../../../src/groups/people/keys/signatures.ts'
+import { believedPeople, readDirectory, signCard } from '../../../../src/groups/people/cards/signed-cards.ts'
 import vector from './signed-card.json' with { type: 'json' }
 
 const [further, main] = [keyPairOf(keyBytesOf(vector.seed)), keyPairOf(keyBytesOf(vector.mainSeed))]
@@ -20,7 +21,7 @@ const invite = {
   firstCluster: vector.origin
 }
 const group = withKeys({ id: 'flat', name: '', invite, movingFrom: [] }, [further, main])
-const { signature, signatures: _signatures, ...unsigned } = vector.card as Card
+const { signature, ...unsigned } = vector.card as Card
 const bytes = Buffer.from(vector.statement)
 const entriesOf = (cards: readonly Card[]) =>
   cards.map(card => ({ texts: [JSON.stringify(card)] }) as unknown as RangeEntry)
@@ -32,13 +33,14 @@ function withoutNativeEd25519(): void {
 
 test.each(['WebCrypto', 'the library'])('%s signs and verifies the test vector', async by => {
   if (by === 'the library') withoutNativeEd25519()
-  const cards = new SignedCards(personSignatures())
-  expect(await cards.sign(group, unsigned)).toEqual(vector.card)
+  const host = { signatures: personSignatures() }
+  expect(await signCard(host, group, unsigned)).toEqual(vector.card)
   const altered = { ...unsigned, name: { text: 'Eve', version: 9 }, signature: signature ?? '' }
-  const believed = await cards.believed(group, entriesOf([vector.card as Card, altered]))
-  const [kept, stripped] = believed.map(({ texts }) => JSON.parse(texts[0] ?? '') as Card)
-  expect(kept).toEqual(vector.card)
-  expect(Object.keys(stripped ?? {})).toEqual(['format', 'person', 'name', 'device', 'link'])
+  const entries = entriesOf([vector.card as Card, { ...altered, signatures: [] }])
+  const { cards } = await readDirectory(host, group, entries)
+  expect(cards.map(({ sameAs }) => sameAs)).toEqual([main.id, undefined])
+  const { personOf } = await believedPeople(host, group, entries)
+  expect(personOf(further.id)).toMatchObject({ name: vector.card.name.text, isNameSigned: true })
 })
 
 test('a second reader confirms the statement of the test vector', () => {
@@ -68,12 +70,12 @@ test('a malformed id, a key of small order and a scalar out of range give false'
 
 test('a signature is verified once, and a flood of cards only up to the bound', async () => {
   const check = vi.fn(async () => false)
-  const cards = new SignedCards({ ...personSignatures(), verify: check })
+  const host = { signatures: { ...personSignatures(), verify: check } }
   const { sameAs: _sameAs, ...card } = vector.card as Card
-  await cards.peopleOf(group, entriesOf([card, { ...card, link: 'another' }]))
-  await cards.peopleOf(group, entriesOf([card]))
+  await believedPeople(host, group, entriesOf([card, { ...card, link: 'another' }]))
+  await believedPeople(host, group, entriesOf([card]))
   expect(check).toHaveBeenCalledTimes(1)
   const flood = Array.from({ length: signaturesMax + 50 }, (_, n) => ({ ...card, device: `${n}` }))
-  await cards.peopleOf(group, entriesOf(flood))
+  await believedPeople(host, group, entriesOf(flood))
   expect(check).toHaveBeenCalledTimes(1 + signaturesMax)
 })
