@@ -51,30 +51,34 @@ function useForcible<Risk>(
 /**
  * For a dialog that confirms one call of `groups.people`, such as `remove`, `setRole` or `lockOut`.
  * The risk `'unread edits'` says that a mailbox cannot be read, and that its edits may be lost.
+ * `'hidden newcomers'` says that a member has flooded the list of people.
  *
  * @example const { risk, run } = useRosterChange(options => groups.people.lockOut(options))
  */
 export function useRosterChange(
   call: (options: { readonly force: boolean }) => Promise<unknown>
-): ForcibleCall<'unread edits'> {
-  return useForcible(call, ({ details }) =>
-    details['needsForce'] === true ? 'unread edits' : undefined
-  )
+): ForcibleCall<'unread edits' | 'hidden newcomers'> {
+  return useForcible(call, ({ code, details }) => {
+    if (details['needsForce'] !== true) return undefined
+    return code === 'ERR_QUOTA' ? 'hidden newcomers' : 'unread edits'
+  })
 }
 
 /**
- * For a dialog that confirms `groups.forget`. The risks are `'unsent edits'`, a group that is left
- * with `'no owner'`, and a device that is `'offline'` and so can rule out neither.
+ * For a dialog that confirms `groups.forget`. The risks are `'unsent edits'`, a group that has
+ * `'no owner'` but her, her `'open invitations'`, and a device that is `'offline'` and so can rule
+ * none of them out.
  *
  * @example const { risk, run } = useForgetting(groups, group.id)
  */
 export function useForgetting(
   groups: Groups,
   id: string
-): ForcibleCall<'unsent edits' | 'no owner' | 'offline'> {
+): ForcibleCall<'unsent edits' | 'no owner' | 'open invitations' | 'offline'> {
   return useForcible(
     options => groups.forget(id, options),
-    ({ code }) => risksOfForgetting[code]
+    ({ code, details }) =>
+      details['isLastOwner'] === false ? 'open invitations' : risksOfForgetting[code]
   )
 }
 

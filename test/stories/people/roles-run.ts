@@ -23,6 +23,7 @@ import { reasonOf } from '../../../src/store/support/text.ts'
 import type { SimulationResult } from '../../../src/simulation/run/simulation-api.ts'
 import type { StoryOptions } from '../story-options.ts'
 import { dayMs } from '../visits/visit-profile.ts'
+import { leave, spoilCards } from './card-stories.ts'
 import {
   actAtOnce,
   changeAndRestore,
@@ -82,6 +83,8 @@ const stories: readonly Story[] = [
   lockOutThief,
   lockOutOffline,
   raceThief,
+  spoilCards,
+  leave,
   visitOffline
 ]
 

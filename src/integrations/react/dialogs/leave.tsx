@@ -9,7 +9,7 @@ import { useDialogs, type Closable } from './provider.tsx'
 type LeaveProps = Closable & { readonly group: Group; readonly onDone: () => void }
 
 /**
- * Asks before `groups.forget`, and warns if edits would be lost or no owner would be left. It calls
+ * Asks before `groups.forget`, and warns if edits, invitations or the last owner would go. It calls
  * `onDone` once the group has gone.
  *
  * @example const dialog = <LeaveDialog group={group} onClose={close} onDone={() => location.replace('#/')} />

@@ -63,8 +63,12 @@ const commonWords = (group: string) => ({
     'unread edits':
       'The latest edits cannot be fetched, and may be lost if you go on. Some people may then need the new link. Reload the page, or try again later.',
     'unsent edits': 'Some of your edits or files have reached nobody yet, and would be lost.',
-    'no owner': `You own this ${group}, so hand it over under “Members” first. Otherwise it has no owner, unless you have a linked device. Unsent edits would be lost.`,
-    offline: `This device is offline. Unsent edits would be lost, and if the ${group} was just handed over to you, it would have no owner.`,
+    'hidden newcomers':
+      'Somebody has flooded the list of members. If you go on, whoever has joined since then needs the new link.',
+    'no owner': `You are the only owner, so hand the ${group} over under “Members” first. Otherwise a member becomes its owner, if there is one. Open invitations and unsent edits would be lost.`,
+    'open invitations':
+      'Somebody whom you have invited has not come yet. If you go on, the invitation ends, and unsent edits would be lost.',
+    offline: `This device is offline, so it cannot tell whether the ${group} needs you as its owner. Unsent edits would be lost.`,
     'old links stay': `You seem to be offline. If you go on now, the old links still open the ${group}, until you next use this app online.`
   }
 })
@@ -229,7 +233,7 @@ const unsentWords = (group: string) => ({
 const leavingWords = (group: string) => ({
   askLeave: (groupName: string): Question => ({
     title: `Remove “${groupName}”?`,
-    text: `Your friends keep the ${group}, and its link brings it back. If nobody has the link, it is gone for good.`,
+    text: `Unless a linked device has the ${group}, you leave it. Whoever is still in it keeps it, and you need a new link from them to come back. If nobody else has it, it is gone for good.`,
     action: 'Remove'
   })
 })

@@ -1,12 +1,10 @@
 /** Ada, Ben and Cy, whose pages keep a history of their items. */
-import { ed25519 } from '@noble/curves/ed25519.js'
 import { counter, flag, map, record, text, type ValueOf } from '../../../../src/entry/public.ts'
 import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import type { KeepHistoryOptions, SignedLine } from '../../../../src/groups/api/history.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import { GroupHistory } from '../../../../src/groups/history/group-history.ts'
-import { keyBytesOf } from '../../../../src/groups/people/keys/person-key.ts'
-import { groupSigning, type Signatures } from '../../../../src/groups/people/cards/signing.ts'
+import { groupSigning } from '../../../../src/groups/people/cards/signing.ts'
 import { flat, idOf } from '../people/flat.ts'
 
 export const item = record({
@@ -17,18 +15,6 @@ export const item = record({
 })
 export const milk: ValueOf<typeof item> = { title: 'Milk', isDone: false, amount: 9, photos: {} }
 
-/** WebCrypto answers in real time, so a simulation signs with the library. */
-const signatures: Signatures = {
-  sign: async ({ seed }, bytes) => ed25519.sign(bytes, keyBytesOf(seed)),
-  verify: async (id, bytes, signature) => {
-    try {
-      return ed25519.verify(signature, bytes, keyBytesOf(id))
-    } catch {
-      return false
-    }
-  }
-}
-
 export async function family(options?: KeepHistoryOptions) {
   const all = await flat()
   const { world, ada, ben, cy } = all
@@ -37,7 +23,7 @@ export async function family(options?: KeepHistoryOptions) {
   const started = new WeakSet<Peer>()
   const pageOf = (device: PersonDevice, peer: Peer) => {
     const { host } = device.app
-    const signing = groupSigning(host, device.group, signatures)
+    const signing = groupSigning(host, device.group)
     const warn = (message: string): void => void warnings.push(message)
     if (!started.has(peer)) history.started(peer, { signing, environment: host.environment, warn })
     started.add(peer)
