@@ -34,6 +34,7 @@ import { viewBugs } from './view-bugs.ts'
 import { linkBugs } from './link-bugs.ts'
 import { lockoutBugs } from './lockout-bugs.ts'
 import { peopleBugs } from './people-bugs.ts'
+import { cardBugs } from './card-bugs.ts'
 import { roleBugs } from './role-bugs.ts'
 import { unsentBugs } from './unsent-bugs.ts'
 import { mailboxBugs } from './mailbox-bugs.ts'
@@ -66,6 +67,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...peopleBugs,
   ...lockoutBugs,
   ...roleBugs,
+  ...cardBugs,
   ...unsentBugs,
   ...mailboxBugs,
   ...visitBugs,
