@@ -175,13 +175,13 @@ test('a fork keeps the people whom both owners list, each with her lower role', 
   expect([isReadOnly(cy.group.invite), isRemoved(dee)]).toEqual([true, true])
 })
 
-test('a card that only one key has signed hides nobody, and a farewell retires no owner', async () => {
+test('a card that only one key has signed hides nobody, and neither does a forged farewell', async () => {
   const { world, ada, ben, cy, setRole, forgeCard } = await twoOwners()
   const dee = await world.join('Dee', ada.group.invite)
   const [own = ''] = sameAsSignatures(keyOf(cy), keyOf(dee))
   await forgeCard(cy, { person: idOf(dee), sameAs: idOf(ada) })
   await forgeCard(cy, { person: idOf(cy), sameAs: idOf(dee), signatures: [own, own] })
-  await forgeCard(cy, { person: idOf(ben), farewells: [farewellOf(keyOf(ben))] })
+  await forgeCard(cy, { person: idOf(ben), farewells: [{ ...farewellOf(keyOf(cy)), id: idOf(ben) }] })
   await setRole(dee, 'owner')
   expect(await rolesAt(ada)).toEqual(['Ada owner', 'Ben owner', 'Cy member', 'Dee owner'])
 })
@@ -264,7 +264,7 @@ test('a roster of format 2 is stored in no field that has rosters of format 1', 
   }
 })
 
-test('an owner hands over, moves to another relay, and steps down before she forgets', async () => {
+test('an owner hands over, moves to another relay, and one of two owners may forget', async () => {
   const { world, ada, ben, cy, setRole } = await twoOwners()
   const forget = (device: PersonDevice) =>
     world.settled(device.person.beforeForget(device.group.id))
@@ -272,10 +272,8 @@ test('an owner hands over, moves to another relay, and steps down before she for
   await world.settled(ada.person.moveToRelays(ada.group.id, 'https://next.example'))
   await world.visit(ada, 'tea')
   expect(await world.visit(cy)).toEqual(['tea'])
-  await expect(forget(ada)).rejects.toMatchObject({ code: 'ERR_USAGE' })
   await world.settled(ada.person.handOver(ada.group.id, idOf(cy)))
-  await forget(ada)
-  await expect(forget(cy)).rejects.toMatchObject({ code: 'ERR_USAGE' })
+  for (const device of [ada, cy]) await expect(forget(device)).resolves.toBeUndefined()
   for (const device of [cy, cy]) await world.visit(device)
   expect(await world.visit(ben)).toEqual(['tea'])
   expect(ben.group.invite.relays).toEqual(['https://next.example'])
