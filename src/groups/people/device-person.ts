@@ -39,7 +39,13 @@ import { checkedRelays, deviceLinkOf, readDeviceLink } from './keyrings/device-l
 import { watchOwnCards } from './cards/card-watch.ts'
 import { ownCards } from './cards/directory.ts'
 import { keepCards } from './cards/signed-cards.ts'
-import { leavingMsMax, prepareLeaving, sendFarewells, unsentFarewellOf, withUnsentFarewell } from './leaving.ts'
+import {
+  leavingMsMax,
+  prepareLeaving,
+  sendFarewells,
+  unsentFarewellOf,
+  withUnsentFarewell
+} from './leaving.ts'
 import { farewellsIn, releaseFormerIds, withFormerIds } from './former-ids.ts'
 import type { KeyringAddress, KnownGroup, OwnPerson, PeopleHost } from './records/host.ts'
 import { acceptInvitation, keepClaim, resumeClaims } from './invitations/invitation-claim.ts'

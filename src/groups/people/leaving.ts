@@ -234,7 +234,9 @@ async function sendFarewell(
   if (!succession || !segment || leavers.some(({ id }) => id === succession.heir)) return
   // A relay refuses the segment if anybody has signed a roster since, who is then an owner.
   await Promise.any(
-    (host.relays ?? relays).map(relay => isAppended(host.mailbox(relay, succession.signer), segment))
+    (host.relays ?? relays).map(relay =>
+      isAppended(host.mailbox(relay, succession.signer), segment)
+    )
   )
 }
 

@@ -88,7 +88,9 @@ test('an always-on copy follows a group with roles, also as a viewer, until it i
   const putAtCopy = () => runCommand(['put', 'rum', '--value', 'there', '--data', data])
   const listedCopy = async () => {
     const entries = await allEntries(await ada.open('flat'))
-    return (await believedPeople(ada.host, await groupWithId(ada.host, 'flat'), entries)).members.at(-1)
+    return (
+      await believedPeople(ada.host, await groupWithId(ada.host, 'flat'), entries)
+    ).members.at(-1)
   }
   const copy = start()
   await untilListed()

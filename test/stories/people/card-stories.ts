@@ -65,7 +65,8 @@ export async function leave(stage: RolesStage): Promise<void> {
   leaver.devices = []
   for (const item of model.items)
     if (item.author === leaver && item.fate !== 'arrives' && item.fate !== 'is deleted')
-      item.fate = item.fate === 'is only listed' || item.fate === 'is lost' ? 'is lost' : 'may be lost'
+      item.fate =
+        item.fate === 'is only listed' || item.fate === 'is lost' ? 'is lost' : 'may be lost'
   stage.record('left', leaver)
   const handover = ownerDevice.person.handOver(ownerDevice.group.id, leaver.ids[0])
   await stage.expectRefusal(handover, 'ERR_NOT_FOUND', `a handover to ${leaver.name}, who has left`)

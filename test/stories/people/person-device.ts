@@ -15,10 +15,7 @@ import { assert } from '../../../src/dynamo/core/errors.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { storageLinkOf } from '../../../src/store/peer/left-links.ts'
 import type { DevicePerson } from '../../../src/groups/people/device-person.ts'
-import {
-  directoryEntriesMax,
-  directoryList
-} from '../../../src/groups/people/cards/directory.ts'
+import { directoryEntriesMax, directoryList } from '../../../src/groups/people/cards/directory.ts'
 import { believedPeople } from '../../../src/groups/people/cards/signed-cards.ts'
 import {
   newPerson,

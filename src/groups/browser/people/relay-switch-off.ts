@@ -82,7 +82,11 @@ async function hasKeyringsElsewhere(
  * link. So a member without a card under the current link is absent. Viewers cannot write cards,
  * and are not counted.
  */
-async function countAbsentMembers(host: PeopleHost, group: KnownGroup, peer: Peer): Promise<number> {
+async function countAbsentMembers(
+  host: PeopleHost,
+  group: KnownGroup,
+  peer: Peer
+): Promise<number> {
   const entries = await currentEntries(peer, group)
   const { cards, people, mainIdOf } = await readDirectory(host, group, entries)
   // A person can have several keys. `mainIdOf` maps each to the id under which she is listed.

@@ -64,9 +64,7 @@ export const isCard = objectOf<Card>({
   sameAs: optional(isKey),
   signatures: optional(listOf(textUpTo(128), 2)),
   signature: optional(textUpTo(128)),
-  farewells: optional(
-    listOf(isFarewell, farewellsPerCardMax)
-  )
+  farewells: optional(listOf(isFarewell, farewellsPerCardMax))
 })
 
 /** Returns the cards that this device should write: one card for each key of its person. */

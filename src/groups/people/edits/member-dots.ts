@@ -24,7 +24,11 @@ import { retryIfLeaderCloses, replicaEntries } from './replica-entries.ts'
 import { parsed } from '../../../dynamo/core/json-shapes.ts'
 
 /** Resolves to a predicate for dots. It knows only the runs of which this peer has a write. */
-export async function memberDotTest(host: PeopleHost, peer: Peer, group: KnownGroup): Promise<(dot: Dot) => boolean> {
+export async function memberDotTest(
+  host: PeopleHost,
+  peer: Peer,
+  group: KnownGroup
+): Promise<(dot: Dot) => boolean> {
   const replicas = await memberReplicas(host, peer, group)
   const mintingIds = new Set<string>()
   const entries = await retryIfLeaderCloses(() => replicaEntries(peer))
@@ -38,7 +42,11 @@ export async function memberDotTest(host: PeopleHost, peer: Peer, group: KnownGr
  * Resolves to the ids of the replicas that have written the card of a current member. Owners count
  * as members, and viewers do not.
  */
-async function memberReplicas(host: PeopleHost, peer: Peer, group: KnownGroup): Promise<ReadonlySet<string>> {
+async function memberReplicas(
+  host: PeopleHost,
+  peer: Peer,
+  group: KnownGroup
+): Promise<ReadonlySet<string>> {
   const entries = await allEntries(peer)
   const { personOf } = await believedPeople(host, group, entries)
   const cards = entries.flatMap(({ siblings }) => siblings)

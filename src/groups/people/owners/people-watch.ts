@@ -148,7 +148,9 @@ export async function listMembers(
     const directory = await readDirectory(host, latest, entries)
     if (directory.isFlooded || latest.invite.cluster !== group.invite.cluster) return new Set()
     const listed = new Set(peopleIn(rosterOf(latest)))
-    return new Set([...directory.memberIds].filter(id => !listed.has(id) && isWanted(id, directory)))
+    return new Set(
+      [...directory.memberIds].filter(id => !listed.has(id) && isWanted(id, directory))
+    )
   }
   if ((await unlistedIn(group)).size === 0) return
   // A guest has a card too. Her invitation gives her role and her name, so it goes first.
@@ -192,5 +194,7 @@ async function dropLeftOwners({ host, group: { id }, peer, change }: PeopleWatch
   const group = await groupWithId(host, id)
   const directory = await readDirectory(host, group, await currentEntries(peer, group))
   if (hasLeftOwner(group, directory))
-    await change((plan, latest) => (hasLeftOwner(latest.group, latest.directory) ? plan : undefined))
+    await change((plan, latest) =>
+      hasLeftOwner(latest.group, latest.directory) ? plan : undefined
+    )
 }

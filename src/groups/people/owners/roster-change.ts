@@ -23,7 +23,15 @@ import type { PeopleHost } from '../records/host.ts'
 import { syncInvitations, withInvitations } from '../invitations/invitation-sync.ts'
 import { mayHaveRequests } from '../lockouts/lockout-watch.ts'
 import { collectRequests } from '../lockouts/lockout-register.ts'
-import { groupWithId, isOwner, membershipOf, mustOwn, roleOf, rosterOf, withLinkState } from '../records/membership.ts'
+import {
+  groupWithId,
+  isOwner,
+  membershipOf,
+  mustOwn,
+  roleOf,
+  rosterOf,
+  withLinkState
+} from '../records/membership.ts'
 import { awaitedKey } from '../records/lockout-keys.ts'
 import type { Decide } from '../rosters/decision.ts'
 import { attemptsMax, busyError } from '../formats/register.ts'

@@ -53,7 +53,9 @@ function withHeir(
   const [roster, heir] = [rosterOf(group), heirIn(group, leavers)]
   if (roster === undefined || heir === undefined || ownersKey === undefined) return undefined
   const entry = personEntryOf({ ...heir, role: 'owner' }, group.invite, ownersKey, environment)
-  return entry && { roster: withEntries(roster, { people: [entry], invitations: [] }), heir: heir.id }
+  return (
+    entry && { roster: withEntries(roster, { people: [entry], invitations: [] }), heir: heir.id }
+  )
 }
 
 /** Returns what this device's person must sign if she leaves, as far as the device knows. */

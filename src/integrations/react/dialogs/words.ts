@@ -233,7 +233,7 @@ const unsentWords = (group: string) => ({
 const leavingWords = (group: string) => ({
   askLeave: (groupName: string): Question => ({
     title: `Remove “${groupName}”?`,
-    text: `Unless a linked device has the ${group}, you leave it. Whoever is still in it keeps it, and you need a new link from them to come back. If nobody else has it, it is gone for good.`,
+    text: `Unless a linked device has the ${group}, you leave it. The others keep it, and only they can let you in again. If nobody else has it, it is gone for good.`,
     action: 'Remove'
   })
 })

@@ -102,7 +102,9 @@ test('a card that is spoiled again and again is put back less and less often', a
   let count = 0
   for (let second = 0; second < 120; second++) {
     const entries = await world.settled(allEntries(bens))
-    const card = entries.find(({ itemText }) => itemText?.endsWith(`${peerId} ${idOf(cy).slice(0, 8)}`))
+    const card = entries.find(({ itemText }) =>
+      itemText?.endsWith(`${peerId} ${idOf(cy).slice(0, 8)}`)
+    )
     if (card !== undefined && card.texts[0] !== 'junk') {
       count++
       await world.settled(writeDirectoryItem(bens, card.itemText ?? '', 'junk'))

@@ -181,7 +181,10 @@ test('a card that only one key has signed hides nobody, and neither does a forge
   const [own = ''] = sameAsSignatures(keyOf(cy), keyOf(dee))
   await forgeCard(cy, { person: idOf(dee), sameAs: idOf(ada) })
   await forgeCard(cy, { person: idOf(cy), sameAs: idOf(dee), signatures: [own, own] })
-  await forgeCard(cy, { person: idOf(ben), farewells: [{ ...farewellOf(keyOf(cy)), id: idOf(ben) }] })
+  await forgeCard(cy, {
+    person: idOf(ben),
+    farewells: [{ ...farewellOf(keyOf(cy)), id: idOf(ben) }]
+  })
   await setRole(dee, 'owner')
   expect(await rolesAt(ada)).toEqual(['Ada owner', 'Ben owner', 'Cy member', 'Dee owner'])
 })

@@ -8,10 +8,7 @@ import {
 } from '../../../../src/groups/people/cards/directory.ts'
 import type { Card } from '../../../../src/groups/people/records/host.ts'
 import { membershipOf } from '../../../../src/groups/people/records/membership.ts'
-import {
-  newKeyPair,
-  type KeyPair
-} from '../../../../src/groups/people/keys/person-key.ts'
+import { newKeyPair, type KeyPair } from '../../../../src/groups/people/keys/person-key.ts'
 import { linkIdOf, peopleIn } from '../../../../src/groups/people/formats/roster.ts'
 import { sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
 import { signCard } from '../../../../src/groups/people/cards/signed-cards.ts'

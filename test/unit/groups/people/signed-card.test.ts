@@ -10,7 +10,11 @@ import type { Card } from '../../../../src/groups/people/records/host.ts'
 import { withKeys } from '../../../../src/groups/people/records/membership.ts'
 import { keyBytesOf, keyPairOf } from '../../../../src/groups/people/keys/person-key.ts'
 import { signaturesMax } from '../../../../src/groups/people/keys/signatures.ts'
-import { believedPeople, readDirectory, signCard } from '../../../../src/groups/people/cards/signed-cards.ts'
+import {
+  believedPeople,
+  readDirectory,
+  signCard
+} from '../../../../src/groups/people/cards/signed-cards.ts'
 import vector from './signed-card.json' with { type: 'json' }
 
 const [further, main] = [keyPairOf(keyBytesOf(vector.seed)), keyPairOf(keyBytesOf(vector.mainSeed))]
