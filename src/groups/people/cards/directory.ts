@@ -277,7 +277,7 @@ function signedMainIdsIn(cards: readonly Card[], group: KnownGroup): Directory['
  * `sameAs`. If only one of Ben's two devices has the roster, each device may name its own key as
  * the main key, and Ben must still be listed once.
  */
-function mainIdsIn(
+export function mainIdsIn(
   claims: readonly SameAsClaim[],
   choose: (ids: readonly string[]) => string | undefined
 ): Directory['mainIdOf'] {

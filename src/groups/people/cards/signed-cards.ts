@@ -24,6 +24,7 @@ import {
   directoryOf,
   isCard,
   itemsFrom,
+  mainIdsIn,
   peopleOf,
   writeCard,
   type Directory
@@ -117,12 +118,13 @@ export async function believedPeople(
   group: KnownGroup,
   entries: Entries
 ): Promise<GroupPeople> {
-  const people = peopleOf(group, await readDirectory(host, group, entries))
+  const directory = await readDirectory(host, group, entries)
   // A *lockout* gives a person a new key after she has lost a device. The thief of that device
   // still has the old key, so a signature by a former id is void.
   const formerIds = new Set(formerIdsIn(rosterOf(group)))
   const cards = cardsIn(entries).filter(({ person }) => !formerIds.has(person))
-  return withSignedCards(group, people, (await signedAmong(host, group, cards)).map(withSafeDevice))
+  const signed = (await signedAmong(host, group, cards)).map(withSafeDevice)
+  return withSignedCards(group, directory, signed)
 }
 
 function cardsIn(entries: Entries): readonly Card[] {
@@ -160,22 +162,22 @@ function withSafeDevice(card: Card): Card {
   return isKey(card.device) ? { ...card, device: 'none' } : card
 }
 
-/** Corrects `people`, which takes each card at its word, by the cards that are `signed`. */
+/** Lists the directory's people, and lets the cards that are `signed` outrank the others. */
 function withSignedCards(
   group: KnownGroup,
-  people: GroupPeople,
+  directory: Directory,
   signed: readonly Card[]
 ): GroupPeople {
+  const people = peopleOf(group, directory)
   const names = new Map<string, VersionedText>()
-  // A card is signed by a person's key and not by its device, so anybody can claim any device. If
-  // both Ada and Eve claim one device, it belongs to neither.
-  const personByDevice = new Map<string, string | undefined>()
+  const claimantsByDevice = new Map<string, Set<Person>>()
   for (const { person, name, device } of signed) {
-    const id = people.personOf(person)?.id ?? person
-    names.set(id, laterText(names.get(id) ?? noText, name))
-    const isDisputed = personByDevice.has(device) && personByDevice.get(device) !== id
-    personByDevice.set(device, isDisputed ? undefined : id)
+    const claimant = people.personOf(person)
+    if (claimant === undefined) continue
+    names.set(claimant.id, laterText(names.get(claimant.id) ?? noText, name))
+    claimantsByDevice.set(device, (claimantsByDevice.get(device) ?? new Set()).add(claimant))
   }
+  const ownerAmong = deviceOwners(directory)
   const roster = rosterOf(group)
   const listed = roster ? listedIn(roster, group.invite) : []
   const nameOf = ({ id, name, role }: Person): string => {
@@ -197,9 +199,26 @@ function withSignedCards(
     ...people,
     members: people.members.map(named),
     personOf: (id = '') => {
-      const personId = personByDevice.has(id) ? personByDevice.get(id) : id
-      const person = personId === undefined ? undefined : people.personOf(personId)
+      const claimants = claimantsByDevice.get(id)
+      const person = claimants ? ownerAmong([...claimants]) : people.personOf(id)
       return person && named(person)
     }
+  }
+}
+
+/**
+ * A card is signed by a person's key and not by its device, so anybody can claim any device. If both
+ * Ada and Eve claim one device, it belongs to neither. But Ben's device may have had several keys of
+ * his, which the cards of an earlier link prove to be one person's. Once he is out, no roster has
+ * the ids from before his lockout, and only their name still shows that they are his.
+ */
+function deviceOwners({ cards }: Directory): (claimants: readonly Person[]) => Person | undefined {
+  const rootOf = mainIdsIn(cards, ([first]) => first)
+  return claimants => {
+    const owner = claimants.find(({ isMember }) => isMember) ?? claimants[0]
+    const isSamePerson = ({ id, name }: Person): boolean =>
+      owner !== undefined &&
+      (rootOf(id) === rootOf(owner.id) || (!owner.isMember && name === owner.name))
+    return claimants.every(isSamePerson) ? owner : undefined
   }
 }
