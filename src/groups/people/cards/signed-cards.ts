@@ -209,16 +209,16 @@ function withSignedCards(
 /**
  * A card is signed by a person's key and not by its device, so anybody can claim any device. If both
  * Ada and Eve claim one device, it belongs to neither. But Ben's device may have had several keys of
- * his, which the cards of an earlier link prove to be one person's. Once he is out, no roster has
+ * his, which the cards of an earlier link prove to be one person's. After a removal, no roster has
  * the ids from before his lockout, and only their name still shows that they are his.
  */
 function deviceOwners({ cards }: Directory): (claimants: readonly Person[]) => Person | undefined {
   const rootOf = mainIdsIn(cards, ([first]) => first)
   return claimants => {
     const owner = claimants.find(({ isMember }) => isMember) ?? claimants[0]
-    const isSamePerson = ({ id, name }: Person): boolean =>
+    const isSamePerson = ({ id, name, isMember }: Person): boolean =>
       owner !== undefined &&
-      (rootOf(id) === rootOf(owner.id) || (!owner.isMember && name === owner.name))
+      (rootOf(id) === rootOf(owner.id) || (!isMember && name === owner.name))
     return claimants.every(isSamePerson) ? owner : undefined
   }
 }
