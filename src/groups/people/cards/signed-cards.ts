@@ -217,8 +217,7 @@ function deviceOwners({ cards }: Directory): (claimants: readonly Person[]) => P
   return claimants => {
     const owner = claimants.find(({ isMember }) => isMember) ?? claimants[0]
     const isSamePerson = ({ id, name, isMember }: Person): boolean =>
-      owner !== undefined &&
-      (rootOf(id) === rootOf(owner.id) || (!isMember && name === owner.name))
+      owner !== undefined && (rootOf(id) === rootOf(owner.id) || (!isMember && name === owner.name))
     return claimants.every(isSamePerson) ? owner : undefined
   }
 }
