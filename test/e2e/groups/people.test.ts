@@ -112,7 +112,7 @@ test('after a removal an open page follows, and a first visit stores nothing of 
     { id: (await latest(tablet)).id, personId: cy.id }
   )
   expect(removed).toMatchObject({ name: 'Cy', isMember: false })
-  expect(await forged.keys()).toEqual(['forged'])
+  expect((await forged.entries()).entries.map(({ id }) => id)).toEqual(['forged'])
   await cy.page.reload()
   expect(await sync(cy.page)).toMatchObject([
     { problem: expect.stringContaining('no longer') as string }
