@@ -45,6 +45,14 @@ export const unsentBugs: readonly PlantedBug[] = [
     foundBy: 'simulated/groups/people/coming-back.test.ts'
   },
   {
+    name: 'skipped-removal-is-ignored',
+    breaks: "a removed person's edits arrive unasked from a device that has missed her removal",
+    file: 'groups/people/rosters/missed-removal.ts',
+    find: 'return rosters.filter(isOnTheWay)',
+    replace: 'return rosters.slice(0, 1).filter(isOnTheWay)',
+    foundBy: 'simulated/groups/people/coming-back.test.ts'
+  },
+  {
     name: 'accepted-edit-returns',
     breaks: 'an accepted edit is offered again, and can bring an old value back',
     file: 'groups/people/edits/accept-edits.ts',

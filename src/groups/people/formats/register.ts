@@ -176,6 +176,12 @@ export class Register<Document> {
     )
   }
 
+  /** Opens a segment of a log. Resolves to `undefined` if this version cannot read it. */
+  async documentIn({ base64Url }: SignedSegment): Promise<Document | undefined> {
+    const segment = fromBase64Url(base64Url)
+    return segment && this.#open(segment).catch(() => undefined)
+  }
+
   /**
    * Appends the segments of `log` that the relay lacks, and then reads the register. The segments
    * are signed already, so this needs no signing key.

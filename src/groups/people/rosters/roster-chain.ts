@@ -14,6 +14,7 @@
 import type { KnownGroup, PeopleHost } from '../records/host.ts'
 import { fromAnyRelay } from '../formats/register.ts'
 import { withAmendments } from '../formats/roster-amendment.ts'
+import type { RegisterReadings } from './missed-removal.ts'
 import { rosterRegisters } from './roster-log.ts'
 import { historyMax, linkIdOf, type Roster } from '../formats/roster.ts'
 
@@ -21,6 +22,8 @@ export interface SignedRoster {
   readonly roster: Roster
   /** The key in whose register the roster was found. */
   readonly signer: string
+  /** The registers that lead to the roster. */
+  readonly chain: readonly RegisterReadings[]
 }
 
 /** Resolves to `undefined` if no roster replaces the device's link. Rejects if no relay answers. */
@@ -36,14 +39,17 @@ export async function newestRoster(
     // `read([])` says that this device has seen nothing of the register yet.
     const readings = await fromAnyRelay(
       host.environment,
-      rosterRegisters(host, group, { signer, relays }).map(register => register.read([]))
+      rosterRegisters(host, group, { signer, relays }).map(async register => ({
+        register,
+        ...(await register.read([]))
+      }))
     )
     const rosters = readings.flatMap(({ document }) => document ?? [])
     const next = latestAfter(newest?.roster.link ?? linkIdOf(group.invite), rosters)
     // This is the end of the chain. Its register may still have additions to the newest roster.
     if (next === undefined)
       return newest && { ...newest, roster: rosters.reduce(withAmendments, newest.roster) }
-    newest = { roster: next, signer }
+    newest = { roster: next, signer, chain: [...(newest?.chain ?? []), { signer, readings }] }
   }
   return newest
 }

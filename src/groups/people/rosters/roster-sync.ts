@@ -50,10 +50,11 @@ import {
 import type { Forward, KnownGroup, LinkState, PeopleHost } from '../records/host.ts'
 import { isOpenIn } from '../formats/invitation-list.ts'
 import { afterRoster } from '../records/lockout-keys.ts'
-import { movedBack } from '../records/set-aside.ts'
+import { movedAside, movedBack } from '../records/set-aside.ts'
 import type { KeyPair } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, stragglerMsMax } from '../formats/register.ts'
 import { withAmendments, withEntries, type Entries } from '../formats/roster-amendment.ts'
+import { skippedRosters, wouldShutOut, type RegisterReadings } from './missed-removal.ts'
 import { latestAfter, newestRoster } from './roster-chain.ts'
 import { keepLog, logOf, restoreLog, rosterRegisters, type RosterReading } from './roster-log.ts'
 import {
@@ -63,6 +64,7 @@ import {
   inviteIn,
   isRoster,
   linkIdOf,
+  peopleIn,
   type Roster
 } from '../formats/roster.ts'
 import { draftOf, firstRoster, mergedPlan, type Draft } from './roster-plan.ts'
@@ -152,7 +154,7 @@ async function followOrRepair(
   const copied = readingToCopy && keepLog(host, group, signer, readingToCopy)
   if (newer !== undefined) {
     await copied
-    await follow(host, group, signer, newer)
+    await follow(host, group, signer, newer, [{ signer, readings }])
     await markSeen(host, group, readings)
     return readings
   }
@@ -225,7 +227,7 @@ async function repairAsOwner(
  */
 async function followNewest(host: PeopleHost, group: KnownGroup): Promise<KnownGroup> {
   const newest = await newestRoster(host, group)
-  if (newest !== undefined) await follow(host, group, newest.signer, newest.roster)
+  if (newest !== undefined) await follow(host, group, newest.signer, newest.roster, newest.chain)
   return groupWithId(host, group.id)
 }
 
@@ -296,7 +298,7 @@ export async function commit(
   const stored = await first.register.append(first.names, roster)
   if (stored === undefined) return false
   await keepLog(host, group, signer, { ...first, names: stored })
-  await follow(host, group, signer, roster)
+  await follow(host, group, signer, roster, [])
   if (newKey !== undefined) await openRegister(host, group, roster, newKey)
   return true
 }
@@ -338,18 +340,26 @@ export async function repair(reading: RosterReading, roster: Roster): Promise<Ro
 
 /**
  * Moves the group's record to the roster's link, or marks this person as removed if the roster has
- * no link for her.
+ * no link for her. `chain` has the registers in which the device may have skipped rosters.
  *
  * The next roster may be in another register, because this one names another owner or other relays.
  * The record then remembers the present register as a `Forward`. Members who have been away still
  * look there, so this device helps to keep that register alive (`link-cleanup.ts`).
  */
-function follow(
+async function follow(
   host: PeopleHost,
   group: KnownGroup,
   signer: string,
-  roster: Roster
+  roster: Roster,
+  chain: readonly RegisterReadings[]
 ): Promise<void> {
+  // A person who is not listed stays where she is, so no edit of hers can come along.
+  const isListed = idsIn(membershipOf(await groupWithId(host, group.id))).some(id =>
+    peopleIn(roster).includes(id)
+  )
+  const skipped = await Promise.all(
+    (isListed ? chain : []).map(each => skippedRosters(host, group, each, roster))
+  )
   return updateGroup(host, group, latest => {
     // If this person has asked for a new key after losing a device, the roster may grant it. The
     // new link is then sealed for that key.
@@ -367,7 +377,8 @@ function follow(
       })
     // Cy was removed, and has come back on another device, so a roster lists her key again. But if
     // this device has got a key since it last read a roster, it may only have lacked that key.
-    const move = membershipOf(latest).link.seen.length > 0 ? movedBack : movedTo
+    const moveAsKnown = membershipOf(latest).link.seen.length > 0 ? movedBack : movedTo
+    const move = skipped.flat().some(each => wouldShutOut(each, latest)) ? movedAside : moveAsKnown
     const moved = withLinkState(move(renewed, invite), { roster, signer })
     const staysInSameRegister = roster.owner === signer && hasSameJsonText(roster.relays, relays)
     if (staysInSameRegister) return moved

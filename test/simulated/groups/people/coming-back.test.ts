@@ -3,6 +3,7 @@ import { expect, test } from 'vitest'
 import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import { editCalls } from '../../../../src/groups/people/edits/edit-calls.ts'
 import { movedBack } from '../../../../src/groups/people/records/set-aside.ts'
+import { checkRoster } from '../../../../src/groups/people/rosters/roster-sync.ts'
 import { flat, isRemoved } from './flat.ts'
 
 const page = 'https://app.example'
@@ -109,5 +110,27 @@ test.for([true, false])(
     expect(cy.records.groups).toHaveLength(1)
     for (const device of [cy, ada]) expect(await world.visit(device)).toEqual(isOut ? [] : ['milk'])
     expect(await listed(cy)).toEqual(isOut ? ['milk'] : [])
+  }
+)
+
+test.for([true, false])(
+  'a tablet that skips rosters, and has not synced its keyring, knows whether she was out (%s)',
+  async isOut => {
+    const { world, ada, ben, cy, remove, addOffline, openLink, listed } = await story()
+    const tablet = await world.link(cy)
+    const writer = (await world.arrive(tablet)).peerId
+    await world.visit(tablet, 'tea')
+    await addOffline(tablet, 'jam')
+    await remove(isOut ? cy : ben)
+    await world.visit(cy)
+    if (isOut) openLink(cy)
+    await world.visit(cy)
+    await world.settled(ada.person.replaceLink(ada.group.id))
+    await world.settled(checkRoster(tablet.app.host, tablet.group.id))
+    expect(tablet.group.invite.cluster).toBe(ada.group.invite.cluster)
+    for (const device of [tablet, ada])
+      expect(await world.visit(device)).toEqual(isOut ? ['tea'] : ['jam', 'tea'])
+    expect(await listed(tablet)).toEqual(isOut ? ['jam'] : [])
+    expect((await ada.people()).personOf(writer)).toMatchObject({ name: 'Cy', isMember: true })
   }
 )
