@@ -24,6 +24,7 @@ import type { Invite } from '../../store/api/invite.ts'
 import { readOnlyError } from '../../store/engine/input/read-only.ts'
 import { fileName } from '../../relay-formats/album.ts'
 import { isReadOnly } from '../../store/peer/derived-invites.ts'
+import { PublicPeer } from '../../store/peer/peer.ts'
 import { cell, live, until, type Live } from '../../store/support/live.ts'
 import { AlbumRemote, type AlbumRemoteDependencies } from './album-remote.ts'
 import { joinBackup, splitBackup } from './backup-file.ts'
@@ -274,8 +275,14 @@ export class RunningFiles {
       throw new StoreError('ERR_NETWORK', "The group's mailbox cannot be used, so its files wait.")
   }
 
-  async #whileAdding<Result>(add: (opened: FileInternals) => Promise<Result>): Promise<Result> {
+  /** Refuses a viewer, and a removed person, as the peer does. */
+  #mustBeWritable(): void {
     if (isReadOnly(this.#link.invite)) throw readOnlyError()
+    PublicPeer.internalsOf(this.#dependencies.peer).engineLink.options.gate?.mustTakeWrites()
+  }
+
+  async #whileAdding<Result>(add: (opened: FileInternals) => Promise<Result>): Promise<Result> {
+    this.#mustBeWritable()
     const opened = await this.#open()
     try {
       return await this.#dependencies.unsentFlag.whileAdding(() => add(opened))
@@ -307,7 +314,7 @@ export class RunningFiles {
   async #checkSwitchOff(relay: string): Promise<SwitchOffCheck> {
     const { peer, untilSettled, missingOfPeople } = this.#dependencies
     const { signal } = this.#closed
-    if (isReadOnly(this.#link.invite)) throw readOnlyError()
+    this.#mustBeWritable()
     await this.#open()
     const { droppedRelays = [] } = this.#link
     const isAsked = (each: string): boolean => typeof relay === 'string' && isSameRelay(each, relay)
@@ -359,7 +366,7 @@ export class RunningFiles {
   }
 
   async #freeUnneeded(): Promise<void> {
-    if (isReadOnly(this.#link.invite)) throw readOnlyError()
+    this.#mustBeWritable()
     await this.#open()
     await this.#sweeper.freeUnneeded()
   }

@@ -82,7 +82,7 @@ export interface GroupFiles extends Pick<
    * Put the reference into an entry. A photo or a video loses its GPS position, unless
    * `keepLocation` is true.
    *
-   * @throws StoreError `ERR_READ_ONLY` for a viewer, `ERR_VALUE_TOO_LARGE`, and `ERR_QUOTA` if the
+   * @throws StoreError `ERR_READ_ONLY` if the group `isReadOnly`, `ERR_VALUE_TOO_LARGE`, and `ERR_QUOTA` if the
    * device's disk is full
    * @example const receipt = await groups.files.of(peer).add(new Blob(['…'], { type: 'image/jpeg' }))
    */
@@ -96,7 +96,7 @@ export interface GroupFiles extends Pick<
    * relays at his next visit, and until then his saved device link needs the old relay. If copying
    * files fails, `groups.sync()` reports that, and tries again.
    *
-   * @throws StoreError `ERR_READ_ONLY` for a viewer, and `ERR_OPTIONS` for a relay that is not the group's, as 90 days after it has left the option `relays`
+   * @throws StoreError `ERR_READ_ONLY` if the group `isReadOnly`, and `ERR_OPTIONS` for a relay that is not the group's, as 90 days after it has left the option `relays`
    * @example const { isSafe, missing } = await groups.files.of(peer).checkSwitchOff('http://localhost:4310')
    */
   checkSwitchOff(relay: string): Promise<SwitchOffCheck>
@@ -108,7 +108,7 @@ export interface GroupFiles extends Pick<
    * Call it only on an owner's wish, and in the app's newest version. An older version would give
    * up the files of an `encrypted` collection that its `needed` does not know.
    *
-   * @throws StoreError `ERR_READ_ONLY` for a viewer, and `ERR_NETWORK` unless the device is up to date
+   * @throws StoreError `ERR_READ_ONLY` if the group `isReadOnly`, and `ERR_NETWORK` unless the device is up to date
    * @example await groups.files.of(peer).freeUnneeded()
    */
   freeUnneeded(): Promise<void>

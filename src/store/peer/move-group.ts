@@ -81,7 +81,7 @@ async function freezeAndMerge(old: Peer, to: Peer): Promise<void> {
       // The old storage's unsent edits must still count as made on this device.
       const epochs = await oldEngine.call('ownEpochs', {})
       await PublicPeer.internalsOf(to).engineLink.call('adoptEpochs', {}, epochs)
-      await to.import(renamed(old.export(), to.cluster))
+      await PublicPeer.importOwn(to, renamed(old.export(), to.cluster))
       return
     } catch (error) {
       const isAborted = isStoreError(error) && error.code === 'ERR_ABORTED'

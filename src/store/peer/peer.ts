@@ -501,6 +501,16 @@ export class PublicPeer extends EventTarget implements Peer {
 
   async import(backup: BackupSource, options?: ImportOptions): Promise<ImportResult> {
     this.#engineLink.mustRun()
+    this.#engineLink.options.gate?.mustTakeWrites()
+    return this.#import(backup, options)
+  }
+
+  /** Imports another storage of this device. A removed person may do that too, to keep her edits. */
+  static importOwn(peer: Peer, backup: BackupSource): Promise<ImportResult> {
+    return (peer as PublicPeer).#import(backup)
+  }
+
+  async #import(backup: BackupSource, options?: ImportOptions): Promise<ImportResult> {
     const { stale, signal } = checkImport(options)
     const chunks = chunksOf(backup)
     let isReading = false

@@ -1,6 +1,7 @@
 /** What a removed person's device can still do, and what it brings along when she comes back. */
 import { expect, test } from 'vitest'
 import type { PersonDevice } from '../../../stories/people/person-device.ts'
+import { RunningFiles } from '../../../../src/groups/files/running-files.ts'
 import { editCalls } from '../../../../src/groups/people/edits/edit-calls.ts'
 import { movedBack } from '../../../../src/groups/people/records/set-aside.ts'
 import { checkRoster } from '../../../../src/groups/people/rosters/roster-sync.ts'
@@ -44,6 +45,41 @@ test('the peer of a removed person refuses writes, on the open page and offline'
   const deleting = async () => offline.update(['items', 'rent'], () => undefined)
   await expect(world.settled(deleting())).rejects.toMatchObject(refusal)
   expect(await world.itemsOf(offline)).toEqual(['rent'])
+})
+
+test('a removed person can neither import a backup nor add a photo', async () => {
+  const { world, cy, remove } = await story()
+  const peer = await world.arrive(cy)
+  await remove(cy)
+  await world.cluster.runUntil(() => isRemoved(cy), 30_000)
+  await world.cluster.run(1000)
+  const refusal = { code: 'ERR_READ_ONLY', message: expect.stringContaining('no longer in') }
+  await expect(world.settled(peer.import(peer.export()))).rejects.toMatchObject(refusal)
+  const unreached = () => Promise.reject(new Error('A simulated device has no files.'))
+  const { calls: files } = new RunningFiles(
+    {
+      peer,
+      needed: unreached,
+      openDevice: unreached,
+      storage: 'files',
+      fileBytesMax: 1000,
+      cacheBytesMax: 1000,
+      changeMemory: unreached,
+      unsentFlag: { whileAdding: unreached, update: unreached },
+      untilSettled: unreached,
+      missingOfPeople: unreached,
+      warn: () => undefined
+    },
+    {
+      invite: cy.group.invite,
+      earlierLinks: [],
+      isFounder: false,
+      onTakenOver: unreached,
+      onCarried: unreached
+    }
+  )
+  await expect(files.add(new Blob(['photo']))).rejects.toMatchObject(refusal)
+  await expect(files.freeUnneeded()).rejects.toMatchObject(refusal)
 })
 
 test.for(['openLink', 'openInvitation'] as const)(
