@@ -97,12 +97,22 @@ function usableInvitations(stage: RolesStage): readonly Invitation[] {
 }
 
 /** Opens an invitation. Resolves to false if it is refused as used, withdrawn or expired. */
-async function accepts({ person }: PersonDevice, { link }: Invitation): Promise<boolean> {
+async function accepts(
+  { person }: PersonDevice,
+  { link, mayBeLost }: Invitation
+): Promise<boolean> {
   try {
     await person.acceptInvitation(link)
     return true
   } catch (error) {
-    if (isStoreError(error) && error.code === 'ERR_INVITE') return false
+    if (!isStoreError(error)) throw error
+    if (error.code === 'ERR_INVITE') return false
+    if (
+      mayBeLost &&
+      error.code === 'ERR_MAILBOX' &&
+      /expired.*ask for a new one/.test(error.message)
+    )
+      return false
     throw error
   }
 }

@@ -2,10 +2,9 @@
  * The story of a run with roles (`roles-run.ts`) in which the relays lose all their data around a
  * change. No acknowledged edit may then be on no device and in no list of unsent edits.
  */
-import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import { editCalls } from '../../../src/groups/people/edits/edit-calls.ts'
 import { changeRole, drawChange, makeChange } from './change-stories.ts'
-import { welcomeGuest } from './invitation-stories.ts'
+import { tryInvitation, welcomeGuest } from './invitation-stories.ts'
 import { lockOutThief } from './lockout-stories.ts'
 import { canWrite, type Change, type Roles } from './roles-model.ts'
 import { isRemoved, type RolesStage } from './roles-stage.ts'
@@ -51,24 +50,12 @@ async function emptyRelays(stage: RolesStage): Promise<void> {
   for (const relay of stage.world.relays.values()) relay.restart(new Map())
 }
 
-/**
- * No owner puts an expired invitation back, so the relay cannot say why it is worthless. It must
- * still admit nobody. It then leaves the model, whose other checks ask for the reason.
- */
+/** Strangers open the invitations that had expired when the owners refilled the relays. */
 async function tryLostInvitations(stage: RolesStage): Promise<void> {
-  const { model, world } = stage
-  const stranger = world.newDevice()
-  const lost = model.invitations.filter(({ expiresAtMs }) => expiresAtMs <= stranger.clock.wallMs())
-  for (const invitation of lost) {
-    const accepted = world.settled(stranger.person.acceptInvitation(invitation.link))
-    if (
-      await accepted.then(
-        () => true,
-        (error: unknown) => !isStoreError(error)
-      )
-    )
-      stage.fail(`UNWANTED: the expired invitation of ${invitation.name} is not refused`)
-    model.invitations.splice(model.invitations.indexOf(invitation), 1)
+  const nowMs = stage.world.newDevice().clock.wallMs()
+  for (const invitation of stage.model.invitations.filter(each => each.expiresAtMs <= nowMs)) {
+    invitation.mayBeLost = true
+    await tryInvitation(stage, invitation)
   }
 }
 

@@ -62,6 +62,8 @@ export interface Invitation extends InvitationLink {
   readonly inviter: Person
   /** False once the invitation was used or withdrawn, or its inviter has stopped being an owner. */
   isOpen: boolean
+  /** True if the relays were emptied after it had expired, so that no owner need put it back. */
+  mayBeLost?: true
 }
 
 /**

@@ -301,9 +301,13 @@ function endedError(ending: Ending): StoreError {
   })
 }
 
+/**
+ * A relay that has lost an invitation cannot tell whether it was open. Owners put back only those
+ * whose time is not over, since a roster forgets the others. So the advice covers both cases.
+ */
 function notReadyError(): StoreError {
   return new StoreError(
     'ERR_MAILBOX',
-    'This invitation is not ready at the relay. Open the link again once an owner has opened the group.'
+    'This invitation is not ready at the relay, or has expired. Open the link again once an owner has opened the group. If that does not help, ask for a new one.'
   )
 }

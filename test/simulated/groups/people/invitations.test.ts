@@ -612,3 +612,16 @@ test('an invitation that only one relay has is lost if another owner changes the
   await world.visit(guest)
   expect(isRemoved(guest)).toBe(true)
 })
+
+test('an expired invitation at an emptied relay tells the guest to ask for a new one', async () => {
+  const { world, relay, ada, invite, accept } = await inviting()
+  const invitation = await invite('Gran')
+  await world.closeAll(100 * dayMs)
+  await world.visit(ada)
+  relay.restart(new Map())
+  await world.visit(ada)
+  await expect(accept(invitation)).rejects.toMatchObject({
+    code: 'ERR_MAILBOX',
+    message: expect.stringMatching(/expired.*ask for a new one/)
+  })
+})
