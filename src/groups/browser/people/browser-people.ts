@@ -10,17 +10,16 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { GroupPeople, People } from '../../api/people.ts'
-import { atMost } from '../../../store/support/wait.ts'
-import { supersedes } from '../../../store/peer/derived-invites.ts'
 import { DevicePerson, type PeerStart } from '../../people/device-person.ts'
 import type { PeopleHost } from '../../people/records/host.ts'
 import { readInvitationLink } from '../../people/invitations/invitation-link.ts'
 import { isJoining } from '../../people/joining.ts'
+import { groupAheadOf } from '../../people/rosters/opened-link.ts'
 import { lockoutCodeField } from '../../people/lockouts/lockout.ts'
-import { groupWithId, hasLeft, isOwner } from '../../people/records/membership.ts'
+import { groupWithId, isOwner } from '../../people/records/membership.ts'
 import { isOut } from '../../people/records/removal.ts'
 import { withAbandonedLinks } from '../../people/records/set-aside.ts'
-import { checkRoster, followAtRelays } from '../../people/rosters/roster-sync.ts'
+import { checkRoster } from '../../people/rosters/roster-sync.ts'
 import { until, type Live } from '../../../store/support/live.ts'
 import type { GroupRecord } from '../device/group-records.ts'
 import type { AttachablePeople, PeopleDependencies, PeopleHooks } from '../device/people-hooks.ts'
@@ -31,11 +30,6 @@ import { liveName, livePeople, type OnChange } from './live-people.ts'
 import { editCalls } from '../../people/edits/edit-calls.ts'
 import { setStorageAside } from '../../people/edits/unsent-edits.ts'
 import { editAttachments } from './edit-attachments.ts'
-
-/**
- * A join waits at most this long for the rosters, because it must also work on a dead connection.
- */
-const joinCheckMsMax = 5000
 
 export const browserPeople: AttachablePeople = {
   feature: 'people',
@@ -99,45 +93,8 @@ class BrowserPeople implements PeopleHooks {
     return this.#person.acceptInvitation(link)
   }
 
-  /**
-   * Resolves to the id of the group on this device of which `invite` is an outdated link, if there
-   * is one. Ben may tap an old link in a chat, and must get his group, and not a second copy of it.
-   */
-  async successorOf(invite: Invite): Promise<string | undefined> {
-    const findSuccessor = async (): Promise<string | undefined> =>
-      (await this.host.groups.read()).find(group => hasLeft(group, invite))?.id
-    const known = await findSuccessor()
-    if (known !== undefined) return known
-    // The stored group may be even further behind than `invite`. Its rosters then tell whether
-    // `invite` has been replaced too.
-    const hasFollowed = await this.#followTowards(invite)
-    return hasFollowed ? findSuccessor() : undefined
-  }
-
-  /**
-   * Follows the rosters of each known group that may have moved to the link `opened`. Resolves to
-   * false if this device has no such group.
-   */
-  async #followTowards(opened: Invite): Promise<boolean> {
-    // Each link has a cluster name of its own. Another link may precede `opened` if both go back to
-    // the same first cluster, or if `opened` claims to replace it.
-    const mayPrecedeOpened = (invite: Invite): boolean =>
-      invite.cluster !== opened.cluster &&
-      ((invite.firstCluster ?? invite.cluster) === opened.firstCluster ||
-        supersedes(opened, invite))
-    const checks = (await this.host.groups.read())
-      .filter(({ invite }) => mayPrecedeOpened(invite))
-      .flatMap(({ id, invite }) => {
-        // The group may have changed relays, and those that this device knows may be gone.
-        const others = opened.relays.filter(relay => !invite.relays.includes(relay))
-        const isElsewhere = this.host.relays === undefined && others.length > 0
-        return [
-          checkRoster(this.host, id),
-          ...(isElsewhere ? [followAtRelays(this.host, id, others)] : [])
-        ]
-      })
-    await atMost(this.host.environment, joinCheckMsMax, Promise.allSettled(checks))
-    return checks.length > 0
+  successorOf(invite: Invite): Promise<string | undefined> {
+    return groupAheadOf(this.host, invite)
   }
 
   prepareStart(record: GroupRecord): PeerStart {

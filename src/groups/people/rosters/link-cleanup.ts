@@ -85,7 +85,33 @@ export async function visitForwards(
       })
     )
   }
-  await Promise.all(forwardsOf(group).filter(isWanted).map(visit))
+  const wanted = forwardsOf(group).filter(isWanted)
+  // A move to other relays makes one new forward, but those relays lack all the earlier ones.
+  const toCopy = which === 'new' && wanted.length > 0 ? forwardsOf(group) : wanted
+  await Promise.all([copyToPresentRelays(host, group, toCopy), ...wanted.map(visit)])
+}
+
+/**
+ * Copies the rosters of former owners' keys to the relays that the group has moved to. Ben has missed
+ * a change of owners and then one of relays, and the relay that he knows is gone. A link that he
+ * opens names the new relay, but he trusts only the old key. A later roster's `formerRegisters` and
+ * `replaces` prove nothing to him, since anybody can sign those with a key of her own. So he must
+ * find the old key's own word there (`followAtRelays`).
+ */
+async function copyToPresentRelays(
+  host: PeopleHost,
+  group: KnownGroup,
+  forwards: readonly Forward[]
+): Promise<void> {
+  if (host.relays !== undefined) return
+  const copies = [...new Set(forwards.map(({ signer }) => signer))].flatMap(signer => {
+    const log = logOf(group, signer)
+    if (signer === group.invite.roster || log.length === 0) return []
+    const visited = forwardsOf(group).flatMap(each => (each.signer === signer ? each.relays : []))
+    const relays = group.invite.relays.filter(relay => !visited.includes(relay))
+    return rosterRegisters(host, group, { signer, relays }).map(register => register.restore(log))
+  })
+  await Promise.all(copies)
 }
 
 /** Returns the replaced links whose mailboxes this device has undertaken to erase. */

@@ -4,8 +4,9 @@ import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import { RunningFiles } from '../../../../src/groups/files/running-files.ts'
 import { editCalls } from '../../../../src/groups/people/edits/edit-calls.ts'
 import { movedBack } from '../../../../src/groups/people/records/set-aside.ts'
+import { groupAheadOf } from '../../../../src/groups/people/rosters/opened-link.ts'
 import { checkRoster } from '../../../../src/groups/people/rosters/roster-sync.ts'
-import { flat, isRemoved } from './flat.ts'
+import { flat, idOf, isRemoved } from './flat.ts'
 
 const page = 'https://app.example'
 
@@ -135,21 +136,6 @@ test.for(['openLink', 'openInvitation'] as const)(
 )
 
 test.for([true, false])(
-  'somebody who has missed a change of relay keeps one copy of the group (removed: %s)',
-  async isOut => {
-    const { world, relay, ada, cy, remove, addOffline, openInvitation, listed } = await story()
-    await addOffline(cy, 'milk')
-    if (isOut) await remove(cy)
-    await world.settled(ada.person.moveToRelays(ada.group.id, 'https://new.example'))
-    relay.isAway = true
-    await openInvitation(cy)
-    expect(cy.records.groups).toHaveLength(1)
-    for (const device of [cy, ada]) expect(await world.visit(device)).toEqual(isOut ? [] : ['milk'])
-    expect(await listed(cy)).toEqual(isOut ? ['milk'] : [])
-  }
-)
-
-test.for([true, false])(
   'a tablet that skips rosters, and has not synced its keyring, knows whether she was out (%s)',
   async isOut => {
     const { world, ada, ben, cy, remove, addOffline, openLink, listed } = await story()
@@ -168,5 +154,35 @@ test.for([true, false])(
       expect(await world.visit(device)).toEqual(isOut ? ['tea'] : ['jam', 'tea'])
     expect(await listed(tablet)).toEqual(isOut ? ['jam'] : [])
     expect((await ada.people()).personOf(writer)).toMatchObject({ name: 'Cy', isMember: true })
+  }
+)
+
+test.for(
+  [true, false].flatMap(isOut =>
+    ['never', 'before', 'after'].flatMap(newKey =>
+      ['link', 'invitation'].map(way => ({ isOut, newKey, way }))
+    )
+  )
+)(
+  'she finds her group at its new relay, whenever its owners have changed: %o',
+  async ({ isOut, newKey, way }) => {
+    const { world, relay, ada, ben, cy, remove, addOffline, listed, ...ways } = await story()
+    const addOwner = () => world.settled(ada.person.setRole(ada.group.id, idOf(ben), 'owner'))
+    await addOffline(cy, 'milk')
+    if (newKey === 'before') await addOwner()
+    if (isOut) await remove(cy)
+    await world.settled(ada.person.moveToRelays(ada.group.id, 'https://new.example'))
+    relay.isAway = true
+    if (newKey === 'after') await addOwner()
+    expect(ada.group.invite.roster === cy.group.invite.roster).toBe(newKey === 'never')
+    if (way === 'invitation') await ways.openInvitation(cy)
+    else {
+      await world.settled(groupAheadOf(cy.app.host, ada.group.invite))
+      expect(isRemoved(cy)).toBe(isOut)
+      if (isOut) ways.openLink(cy)
+    }
+    expect(cy.records.groups.map(({ invite }) => invite)).toEqual([ada.group.invite])
+    for (const device of [cy, ada]) expect(await world.visit(device)).toEqual(isOut ? [] : ['milk'])
+    expect(await listed(cy)).toEqual(isOut ? ['milk'] : [])
   }
 )
