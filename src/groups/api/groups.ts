@@ -49,6 +49,11 @@ export interface Group {
    * owner this code, who finds it in `GroupPeople.lockouts`.
    */
   readonly lockoutCode?: string
+  /**
+   * Is set if a lockout cannot get the lost device out of this group, also if it finds that only after
+   * `people.lockOut` has ended. Somebody must remove the user there, or replace the link.
+   */
+  readonly keepsLostDevice?: true
 }
 
 /** The value of `groups.live()`. */

@@ -55,7 +55,8 @@ export interface PeopleHooks {
   readonly host: PeopleHost
   describe(
     record: GroupRecord
-  ): Required<Pick<Group, 'isOwner' | 'isJoining' | 'isRemoved'>> & Pick<Group, 'lockoutCode'>
+  ): Required<Pick<Group, 'isOwner' | 'isJoining' | 'isRemoved'>> &
+    Pick<Group, 'lockoutCode' | 'keepsLostDevice'>
   /** Makes this person the owner of the record's new link. */
   own(record: GroupRecord): GroupRecord
   /** Notes for her other devices that the edits under the record's link must not come along. */

@@ -15,7 +15,7 @@ import type { PeopleHost } from '../../people/records/host.ts'
 import { readInvitationLink } from '../../people/invitations/invitation-link.ts'
 import { isJoining } from '../../people/joining.ts'
 import { groupAheadOf } from '../../people/rosters/opened-link.ts'
-import { lockoutCodeField } from '../../people/lockouts/lockout.ts'
+import { keepsLostDeviceField, lockoutCodeField } from '../../people/lockouts/lockout.ts'
 import { groupWithId, isOwner } from '../../people/records/membership.ts'
 import { isOut } from '../../people/records/removal.ts'
 import { withAbandonedLinks } from '../../people/records/set-aside.ts'
@@ -73,7 +73,8 @@ class BrowserPeople implements PeopleHooks {
       isOwner: isOwner(record),
       isJoining: isJoining(record),
       isRemoved: isOut(record),
-      ...lockoutCodeField(record)
+      ...lockoutCodeField(record),
+      ...keepsLostDeviceField(record)
     }
   }
 

@@ -45,6 +45,7 @@ import {
   ownIdIn,
   rosterOf,
   updateGroup,
+  withLinkState,
   withMembership
 } from '../records/membership.ts'
 import { finishMove, startNewKeyring } from '../keyrings/new-keyring.ts'
@@ -126,7 +127,7 @@ export class Lockouts {
   async #result(): Promise<LockoutResult> {
     const host = this.#host
     const groups = await host.groups.read()
-    const kept = await Promise.all(groups.map(group => keepsLostDevice(host, group)))
+    const kept = await Promise.all(groups.map(group => noteLostDevice(host, group)))
     const unlockable = groups.filter((_, index) => kept[index]).map(({ id }) => id)
     // While a keyring is unread, a further call is a retry.
     const { unreadKeyrings } = await host.person.update(person =>
@@ -179,6 +180,8 @@ export class Lockouts {
       const isDone = (latest: KnownGroup): boolean =>
         awaitedKey(latest) === undefined ||
         hasSameJsonText(membershipOf(latest).lockout, membershipOf(before).lockout)
+      // Nobody may be waiting for this step, so the group itself must say if it has failed.
+      await noteLostDevice(host, group)
       await updateGroup(host, group, latest =>
         isDone(latest) ? withMembership(latest, { isLockoutDue: undefined }) : latest
       )
@@ -218,6 +221,23 @@ function isDue(group: KnownGroup): boolean {
   return membershipOf(group).isLockoutDue === true
 }
 
+/** Resolves as `keepsLostDevice` does, and stores that answer for the group's present link. */
+async function noteLostDevice(host: PeopleHost, group: KnownGroup): Promise<boolean> {
+  const isKept = await keepsLostDevice(host, group)
+  if (isKept !== (membershipOf(group).link.keepsLostDevice === true))
+    await updateGroup(host, group, latest =>
+      withLinkState(latest, { keepsLostDevice: isKept || undefined })
+    )
+  return isKept
+}
+
+/** True if the phone is at a link to which no roster has led this device. */
+function hasMissedLink(group: KnownGroup): boolean {
+  const { lostLink } = membershipOf(group)
+  const reached = [linkIdOf(group.invite), ...(rosterOf(group)?.replaces ?? [])]
+  return lostLink !== undefined && !reached.includes(lostLink)
+}
+
 /**
  * True if the lockout cannot get the lost device out of this group. There are four such cases:
  *
@@ -229,9 +249,8 @@ function isDue(group: KnownGroup): boolean {
  *   Ada's place, with her keys as its former ids.
  */
 async function keepsLostDevice(host: PeopleHost, group: KnownGroup): Promise<boolean> {
-  const { keys, link, lostLink } = membershipOf(group)
-  const reached = [linkIdOf(group.invite), ...(rosterOf(group)?.replaces ?? [])]
-  if (lostLink !== undefined && !reached.includes(lostLink)) return true
+  const { keys, link } = membershipOf(group)
+  if (hasMissedLink(group)) return true
   if (await isAtUnannouncedLink(host, group)) return true
   if (!link.isRemoved) return !isLockable(group)
   // The last case: a roster has replaced the link, and has no new link for Ada. If it lists one of
@@ -283,6 +302,15 @@ function unfinishedError(cause: unknown): StoreError {
 export function lockoutCodeField(group: KnownGroup): { readonly lockoutCode?: string } {
   const key = awaitedKey(group)
   return key === undefined ? {} : { lockoutCode: codeOf(key.id) }
+}
+
+/**
+ * Returns the field `keepsLostDevice` of a group, or no field. A new link ends the stored answer.
+ * A missed link outlasts it, because an owner may grant the lockout without replacing that link.
+ */
+export function keepsLostDeviceField(group: KnownGroup): { readonly keepsLostDevice?: true } {
+  const isKept = membershipOf(group).link.keepsLostDevice || (!isDue(group) && hasMissedLink(group))
+  return isKept ? { keepsLostDevice: true } : {}
 }
 
 /**

@@ -271,6 +271,8 @@ export interface LinkState {
   readonly isAwaited?: boolean
   /** Beside `isRemoved`, the field of that name in the latest roster that had it. */
   readonly lastWrites?: Roster['lastWrites']
+  /** Is set if a lockout has found that it cannot get the lost device out of this link. */
+  readonly keepsLostDevice?: true | undefined
   /** What this device last wrote into the directory. `cards` holds the cards as JSON. */
   readonly announced?: {
     readonly name: VersionedText

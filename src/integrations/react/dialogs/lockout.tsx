@@ -54,14 +54,19 @@ export function LockoutBanners({ group, peer }: GroupProps): ReactNode {
 
 /**
  * Shows the user her code until an owner has confirmed her request. Until then, the lost phone
- * keeps its access.
+ * keeps its access. It also says what to do if the lockout cannot work in this group.
  */
 export function LockoutCode({ group }: { readonly group: Group }): ReactNode {
   const { words } = useDialogs()
-  if (group.lockoutCode === undefined) return null
+  const name = words.groupName(group)
   return (
-    <p className='banner'>
-      {words.tellCode(words.groupName(group))} <code>{group.lockoutCode}</code>
-    </p>
+    <>
+      {group.keepsLostDevice && <p className='banner'>{words.keepsLostPhone(name)}</p>}
+      {group.lockoutCode !== undefined && (
+        <p className='banner'>
+          {words.tellCode(name)} <code>{group.lockoutCode}</code>
+        </p>
+      )}
+    </>
   )
 }

@@ -170,6 +170,8 @@ const lockoutWords = (group: string, groups: string) => ({
   lockedOut: `Your lost phone is out of the ${groups} that you own. Save a new link from “Link a device”.`,
   notLockedOut: (groupNames: readonly string[]) =>
     `The lost phone keeps ${groupNames.join(', ')}, until somebody replaces the link there.`,
+  keepsLostPhone: (groupName: string) =>
+    `Your lost phone is still in “${groupName}”. Ask an owner to remove you and invite you again. If you have only opened a link to look, or there is no owner, the link must be replaced.`,
   mayHaveMissed: `The lost phone may still be in ${groups} that only it has. This app keeps looking for them whenever you open it.`,
   tellCode: (groupName: string) =>
     `“${groupName}” waits for an owner to lock your lost phone out. Tell them this code:`,

@@ -3,7 +3,10 @@ import { expect, test } from 'vitest'
 import { PeopleWorld, visitMs } from '../../../stories/people/people-world.ts'
 import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import { newKeyPair } from '../../../../src/groups/people/keys/person-key.ts'
-import { lockoutCodeField } from '../../../../src/groups/people/lockouts/lockout.ts'
+import {
+  keepsLostDeviceField,
+  lockoutCodeField
+} from '../../../../src/groups/people/lockouts/lockout.ts'
 import { linkIdOf } from '../../../../src/groups/people/formats/roster.ts'
 import type { KnownGroup } from '../../../../src/groups/people/records/host.ts'
 import {
@@ -15,7 +18,8 @@ import {
   groupFrom,
   personFrom,
   storedGroupOf,
-  storedPersonOf
+  storedPersonOf,
+  type StoredGroup
 } from '../../../../src/groups/people/records/stored-form.ts'
 import { isRemoved, relayUrl } from './flat.ts'
 
@@ -207,6 +211,7 @@ test('a link that the thief plants after the lockout has begun gets no data, and
   const invite = { ...world.newInvite([relayUrl]), roster }
   await plant(movedTo(home, invite))
   expect(await lockOut()).toEqual({ unlockable: [laptop.group.id] })
+  expect(keepsLostDeviceField(laptop.group)).toEqual({ keepsLostDevice: true })
   expect(await world.visit(laptop)).toEqual(['unsent'])
   expect(JSON.stringify(laptop.records)).not.toContain(invite.secret)
 })
@@ -240,4 +245,30 @@ test('a key that only the phone has in a group of both is locked out too', async
     membershipOf(phone.group).keys
   )
   await expectPhoneOut()
+})
+
+test('a group that is found in the background says if it keeps the phone', async () => {
+  const { world, phone, laptop, beginOffline } = await diary('owner')
+  const ownerless = world.newInvite([relayUrl])
+  await world.join('Dee', ownerless)
+  phone.add(ownerless)
+  phone.records.groups = phone.records.groups.toReversed()
+  await world.visit(phone)
+  await world.settled(phone.person.syncKeyring('always'))
+  await beginOffline()
+  await world.visit(laptop)
+  const { groups } = laptop.records
+  const kept = groups.filter(group => keepsLostDeviceField(group).keepsLostDevice)
+  expect(groups).toHaveLength(3)
+  expect(kept.map(({ invite }) => invite)).toEqual([ownerless])
+  const relinked = kept.map(group => movedTo(group, world.newInvite([relayUrl])))
+  expect(relinked.map(keepsLostDeviceField)).toEqual([{}])
+})
+
+test('a stored group says that it keeps the phone', () => {
+  const link = '{"cluster":"c","seen":[],"keepsLostDevice":true}'
+  const membership = `{"format":1,"keys":[],"former":[],"replaced":[],"logs":[],"mergedIds":[],"label":{"text":"","version":0},"forwards":[],"erasing":[],"link":${link}}`
+  const stored = `{"id":"1","name":"","invite":{"cluster":"c","secret":"s","relays":[]},"movingFrom":[],"membership":${membership}}`
+  const group = groupFrom<KnownGroup>(JSON.parse(stored) as StoredGroup)
+  expect(keepsLostDeviceField(group)).toEqual({ keepsLostDevice: true })
 })
