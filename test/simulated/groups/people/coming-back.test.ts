@@ -135,9 +135,13 @@ test.for(['openLink', 'openInvitation'] as const)(
   }
 )
 
-test.for([true, false])(
-  'a tablet that skips rosters, and has not synced its keyring, knows whether she was out (%s)',
-  async isOut => {
+test.for([
+  { isOut: true, listedBy: 'an amendment' },
+  { isOut: true, listedBy: 'a new link' },
+  { isOut: false, listedBy: 'a new link' }
+])(
+  'a tablet that skips rosters, and has not synced its keyring, knows whether she was out: %o',
+  async ({ isOut, listedBy }) => {
     const { world, ada, ben, cy, remove, addOffline, openLink, listed } = await story()
     const tablet = await world.link(cy)
     const writer = (await world.arrive(tablet)).peerId
@@ -147,7 +151,8 @@ test.for([true, false])(
     await world.visit(cy)
     if (isOut) openLink(cy)
     await world.visit(cy)
-    await world.settled(ada.person.replaceLink(ada.group.id))
+    if (listedBy === 'an amendment') await world.visit(ada)
+    else await world.settled(ada.person.replaceLink(ada.group.id))
     await world.settled(checkRoster(tablet.app.host, tablet.group.id))
     expect(tablet.group.invite.cluster).toBe(ada.group.invite.cluster)
     for (const device of [tablet, ada])
