@@ -306,8 +306,7 @@ export interface People {
    * invitations under one link. The call then changes nothing, unless it has `force`.
    *
    * The invitation waits at the group's first relay. A guest who comes just as the link changes has
-   * `isJoining` until an owner's next visit. Expiry goes by each device's clock, so an owner whose
-   * clock is weeks ahead ends the open invitations.
+   * `isJoining` until an owner's next visit. Expiry goes by that relay's clock.
    *
    * @throws StoreError `ERR_USAGE` with `details.needsForce` if the group needs a new link,
    * `ERR_QUOTA` if 100 invitations are open, and the errors of `remove`

@@ -450,7 +450,7 @@ export class DevicePerson {
       .then(hasMoved => hasMoved && host.during(group.id, next => hasUploaded(host, next)))
       .catch(warning('a group has not moved to its new link yet'))
     if (group.setAsideEdits?.length || storagesToMerge(group).length > 0)
-      dropArrivedEditsWhenSynced(host, group.id, peer).catch(
+      dropArrivedEditsWhenSynced(host, group.id, peer, stopped.signal).catch(
         warning('unsent edits are not checked')
       )
     this.#watchCards(group, peer, gate, stopped.signal).catch((error: unknown) =>

@@ -242,3 +242,22 @@ test("a lockout runs one peer in somebody else's group, and one for each link of
   await ben.evaluate(id => peopleTab.visit(id, 'milk'), joined.id)
   expect(await startsIn(joined)).toBe(2)
 })
+
+test("a viewer does not become a member by the group's link, until an owner decides so", async () => {
+  const ada = await deviceOf('Ada')
+  const { id, invite } = await create(ada)
+  const ben = await member('Ben', invite, 'tea')
+  const setRole = (role: 'viewer' | 'member') =>
+    ada.evaluate(given => peopleTab.groups.people.setRole(given.id, given.person, given.role), {
+      id,
+      person: ben.id,
+      role
+    })
+  await setRole('viewer')
+  await sync(ben.page)
+  await expect(join(ben.page, (await latest(ada)).invite)).rejects.toThrow('made you a viewer')
+  expect(await latest(ben.page)).toMatchObject({ isReadOnly: true })
+  await setRole('member')
+  await sync(ben.page)
+  expect(await latest(ben.page)).toMatchObject({ isReadOnly: false })
+})

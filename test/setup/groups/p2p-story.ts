@@ -232,7 +232,7 @@ async function followRemoval(stage: Stage, oldLink: string, newLink: string): Pr
     await cara.sees('Link withdrawn')
     await cara.lists('Oat milk', 'Lemons×2', 'Bread')
     await cara.press('Share')
-    await cara.sees('Ask your friends for the new link')
+    await cara.sees('has gone on without you')
     await cara.page.goto(newLink)
     await cara.sees('A new link for “Groceries”')
     await stage.reached?.('new-link', cara.page)

@@ -48,7 +48,7 @@ import type { Live } from '../../../store/support/live.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
 import { createInvite, replaceInvite } from '../../../platforms/invite.ts'
 import { foldersOfBoth } from '../../people/records/folders.ts'
-import { isOut, isShutOut } from '../../people/records/removal.ts'
+import { isListedViewer, isOut, isShutOut } from '../../people/records/removal.ts'
 import { AppFolders } from './app-folders.ts'
 import { checkBlockedRelays } from './dropped-relays.ts'
 import type { AttachableFeature, FeatureHooks } from './features.ts'
@@ -340,6 +340,14 @@ export class DeviceGroups implements InnerGroups {
     // Even a known link may replace another group here. Ada has opened the new link first and the
     // old link later, so she has the group twice, and may have edits under the old link.
     const old = known ? replacedBy(await this.#records.read(), invite) : record
+    // `supersedes(a, b)` is true if `a` claims to replace `b`, or if `b` is the read-only form of `a`.
+    const { replaces: _claims, ...withoutClaims } = invite
+    const isReadOnlyForm = (other: GroupRecord): boolean => supersedes(withoutClaims, other.invite)
+    // A viewer's edits would arrive while the owners see her as a viewer, until the next link.
+    if (isReadOnlyForm(record) && isListedViewer(record))
+      throw inviteError(
+        'is for members, and an owner has made you a viewer. Ask an owner to make you a member.'
+      )
     if (old === undefined || typeof confirm !== 'function') {
       if (known) return known
       throw inviteError(
@@ -350,13 +358,8 @@ export class DeviceGroups implements InnerGroups {
     if (answer !== true) return known
     const moved = await this.#move(old, invite, 'opened')
     // Ben may have opened the read-only form of the new link earlier, as a group of its own. He
-    // would then have the group twice, so that read-only copy is forgotten. `supersedes(a, b)` is
-    // true if `a` claims to replace `b`, or if `b` is the read-only form of `a`. Only the second
-    // case is wanted here, so the claims are taken out of the link.
-    const { replaces: _claims, ...withoutClaims } = invite
-    const readOnlyCopy = (await this.#records.read()).find(other =>
-      supersedes(withoutClaims, other.invite)
-    )
+    // would then have the group twice, so that read-only copy is forgotten.
+    const readOnlyCopy = (await this.#records.read()).find(isReadOnlyForm)
     if (readOnlyCopy !== undefined) await this.#forget(readOnlyCopy.id, false)
     return moved
   }

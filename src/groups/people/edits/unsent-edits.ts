@@ -87,14 +87,22 @@ export async function discardEdits(host: PeopleHost, id: string): Promise<void> 
   }))
 }
 
-/** Once the peer has synced, drops the set-aside edits that the group has got after all. */
+/**
+ * After each sync, drops the set-aside edits that the group has got after all, as when an owner has
+ * accepted them. It ends when none is left, or when `stopped` aborts.
+ */
 export async function dropArrivedEditsWhenSynced(
   host: PeopleHost,
   id: string,
-  peer: Peer
+  peer: Peer,
+  stopped: AbortSignal
 ): Promise<void> {
-  if (hasSetAsideEdits(await groupWithId(host, id)) && (await hasUploaded(host, peer)))
-    await dropArrivedEdits(host, id, peer)
+  while (!stopped.aborted && hasSetAsideEdits(await groupWithId(host, id))) {
+    const hasSyncedWhole = await hasUploaded(host, peer)
+    const { syncedAt } = peer.group().snapshot()
+    if (hasSyncedWhole) await dropArrivedEdits(host, id, peer)
+    await until(peer.group(), state => state.syncedAt !== syncedAt, stopped)
+  }
 }
 
 async function dropArrivedEdits(host: PeopleHost, id: string, peer: Peer): Promise<void> {

@@ -26,18 +26,24 @@ export async function refuseRevokedLink(
   host: PeopleHost,
   entries: readonly KeyringGroup[]
 ): Promise<void> {
-  let isRevoked = false
-  const checks = entries
-    .slice(0, checkedGroupsMax)
-    .flatMap(entry => [isReplaced(host, entry), isAskedToGo(host, entry)])
-    .map(async check => void ((await check) && (isRevoked = true)))
+  const checked = entries.slice(0, checkedGroupsMax)
+  let [replacedCount, isRequested] = [0, false]
+  const checks = checked.flatMap(entry => [
+    isReplaced(host, entry).then(isSo => (replacedCount += Number(isSo))),
+    isAskedToGo(host, entry).then(isSo => (isRequested ||= isSo))
+  ])
   await atMost(host.environment, checkMsMax, Promise.allSettled(checks))
-  if (isRevoked)
-    throw new StoreError(
-      'ERR_INVITE',
-      'A lockout has revoked this link. Make a new one on the device on which you have locked your lost phone out. If that was not you, open this link anyway, and lock out from here.',
-      { details: { deviceLink: 'revoked', needsForce: true } }
-    )
+  if (replacedCount === 0 && !isRequested) return
+  // Once each group has replaced the link's keys, opening it anyway would give nothing.
+  const needsForce = replacedCount < entries.length
+  const advice = needsForce
+    ? 'open this link anyway, and lock out from here'
+    : 'tell the owners of your groups'
+  throw new StoreError(
+    'ERR_INVITE',
+    `A lockout has revoked this link. Make a new one on the device on which you have locked your lost phone out. If that was not you, ${advice}.`,
+    { details: { deviceLink: 'revoked', needsForce } }
+  )
 }
 
 /** A keyring whose own lockout waits still has the old keys, and they are meant to go. */

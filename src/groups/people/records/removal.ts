@@ -25,6 +25,14 @@ export function isShutOut(group: StoredPlace): boolean {
   return membership.invitation !== undefined || !mayBeUnknown(membership)
 }
 
+/** True if an owner has made this person a viewer, which no link undoes. */
+export function isListedViewer({ invite, membership }: StoredPlace): boolean {
+  const { keys = [], link } = membership ?? {}
+  if (link?.cluster !== invite.cluster || link.isRemoved) return false
+  const own = link.roster?.people.filter(({ id }) => keys.some(key => key.id === id)) ?? []
+  return own.length > 0 && own.every(({ role }) => role === 'viewer')
+}
+
 /** True if no roster lists the person, and no mailbox is known to have her card. */
 export function mayBeUnknown({ keys, link }: Membership): boolean {
   const listed = link.roster?.people ?? []

@@ -62,7 +62,10 @@ export function LockoutCode({ group }: { readonly group: Group }): ReactNode {
   return (
     <>
       {group.keepsLostDevice && <p className='banner'>{words.keepsLostPhone(name)}</p>}
-      {group.lockoutCode !== undefined && (
+      {group.lockoutCode !== undefined && group.isOwner && (
+        <p className='banner'>{words.lockoutWaits(name)}</p>
+      )}
+      {group.lockoutCode !== undefined && !group.isOwner && (
         <p className='banner'>
           {words.tellCode(name)} <code>{group.lockoutCode}</code>
         </p>

@@ -60,7 +60,9 @@ export function LinkOpener({ link, home, onDone }: LinkOpenerProps): ReactNode {
       {asked && (
         <>
           <p>{asked.text}</p>
-          {replaced?.hasUnsentEdits && <p>{words.editsMoveAlong}</p>}
+          {replaced?.hasUnsentEdits && (
+            <p>{replaced.isReadOnly ? words.editsStay : words.editsMoveAlong}</p>
+          )}
           <button className='primary' onClick={() => answer(true)}>
             {asked.yes}
           </button>

@@ -32,7 +32,7 @@ export function ShareDialog({ group, peer, onClose }: GroupProps & Closable): Re
   if (isWithdrawn && step === 'sharing')
     return (
       <Dialog key='withdrawn' title={words.linkWithdrawn} onClose={onClose}>
-        <p>{words.aboutWithdrawnLink}</p>
+        <p>{group.isRemoved ? words.aboutRemoval : words.aboutWithdrawnLink}</p>
         {edit && (
           <button className='danger' onClick={askToReplace}>
             {words.nobodyHasLink}
@@ -41,7 +41,7 @@ export function ShareDialog({ group, peer, onClose }: GroupProps & Closable): Re
       </Dialog>
     )
   // The last button says "Replace the link" to the group's owner, and to everybody if the group has
-  // no owner (`invite.roster` is the owner's id). To anybody else it says "Owner gone?". Both lead
+  // no owner (its link has no `roster`). To anybody else it says "Owner gone?". Both lead
   // to the question before a replacement.
   return (
     <Dialog title={words.share(words.groupName(group))} onClose={onClose}>

@@ -126,6 +126,7 @@ const shareWords = (group: string) => ({
   ownerGone: 'Owner gone?',
   linkWithdrawn: 'This link was withdrawn',
   aboutWithdrawnLink: `Ask your friends for the new link. A second new link would split the ${group} in two.`,
+  aboutRemoval: `The ${group} has gone on without you. You keep what you have seen. To come back, ask an owner.`,
   nobodyHasLink: 'Nobody has a new link…',
   /**
    * The question depends on who asks: an owner (`'members follow'`), somebody else in a group that
@@ -175,6 +176,8 @@ const lockoutWords = (group: string, groups: string) => ({
   mayHaveMissed: `The lost phone may still be in ${groups} that only it has. This app keeps looking for them whenever you open it.`,
   tellCode: (groupName: string) =>
     `“${groupName}” waits for an owner to lock your lost phone out. Tell them this code:`,
+  lockoutWaits: (groupName: string) =>
+    `Your lost phone is locked out of “${groupName}” as soon as this device is online.`,
   hasLostPhone: (name: string) => `${name} has lost a phone.`,
   lockoutDisputed: 'There are several requests, so one may be a thief’s.',
   compareCode: 'Ask them in person or by a call whether their app shows this code:',
@@ -212,7 +215,8 @@ const openingWords = (group: string, groups: string) => ({
     yes: 'Switch to the new link',
     no: 'Keep the old link'
   }),
-  editsMoveAlong: 'Your unsent edits then reach the others.'
+  editsMoveAlong: 'Your unsent edits then reach the others.',
+  editsStay: 'Your unsent edits stay on this device. You can send them to an owner.'
 })
 
 const unsentWords = (group: string) => ({

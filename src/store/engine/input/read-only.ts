@@ -11,7 +11,11 @@ export function isReadOnlySecret(secret = ''): boolean {
 }
 
 export function readOnlyError(): StoreError {
-  return new StoreError('ERR_READ_ONLY', 'This link is read-only. Ask for the full link to edit.', {
-    outcome: 'none'
-  })
+  return new StoreError(
+    'ERR_READ_ONLY',
+    'This link is read-only. To edit, ask for the full link, or ask an owner for another role.',
+    {
+      outcome: 'none'
+    }
+  )
 }

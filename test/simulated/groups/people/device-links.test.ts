@@ -33,6 +33,7 @@ test.each(['owner', 'member'] as const)(
     const before = { ...fresh.records }
     for (const device of [fresh, laptop])
       await expect(open(device)).rejects.toMatchObject(failure('ERR_INVITE', 'revoked', 'lockout'))
+    await expect(open(fresh)).rejects.toMatchObject({ details: { needsForce: role === 'member' } })
     expect(fresh.records).toEqual(before)
     expect(await open(fresh, await world.settled(tablet.person.deviceLink(page)))).toBe(true)
   }

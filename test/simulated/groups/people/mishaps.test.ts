@@ -12,7 +12,6 @@ import { flat, idOf, isRemoved, relayUrl } from './flat.ts'
 const page = 'https://app.example/'
 const hourMs = 3_600_000
 const yearMs = 365 * 24 * hourMs
-const expired = { code: 'ERR_INVITE', details: { invitation: 'expired' } }
 const roleAt = async (device: PersonDevice, person: PersonDevice) =>
   (await device.people()).personOf(idOf(person))?.role
 
@@ -73,17 +72,7 @@ test("each of a group's first invitations works if they are made at once", async
   expect((await ada.people()).members).toHaveLength(3 + names.length)
 })
 
-test('a guest whose clock is ahead does not use the invitation up', async () => {
-  const { world, invite, accept } = await inviting()
-  const invitation = await invite('Dee')
-  const dee = world.newDevice()
-  dee.clock.wallSkewMs = yearMs
-  await expect(accept(invitation, dee)).rejects.toMatchObject(expired)
-  dee.clock.wallSkewMs = 0
-  expect(await world.visit(await accept(invitation, dee))).toEqual(['tea'])
-})
-
-test('an owner whose clock is ahead ends the open invitations, and loses no guest', async () => {
+test('an owner whose clock is ahead ends no invitation, and loses no guest', async () => {
   const { world, ada, invite, accept } = await inviting()
   const [claimed, open] = [await invite('Gran', 'viewer'), await invite('Dee')]
   await world.closeAll(1000)
@@ -91,7 +80,7 @@ test('an owner whose clock is ahead ends the open invitations, and loses no gues
   ada.clock.wallSkewMs = yearMs
   await world.visit(ada)
   expect(await roleAt(ada, gran)).toBe('viewer')
-  await expect(accept(open)).rejects.toMatchObject(expired)
+  expect(await world.visit(await accept(open))).toEqual(['tea'])
 })
 
 test("an owner's page reads many open invitations within a budget of requests", async () => {

@@ -157,6 +157,17 @@ test('the edits that a forced removal has given up are listed, also after a new 
   expect(itemsIn((await unsent()).edits)).toEqual(['rent'])
 })
 
+test("a viewer's open page stops listing the edits that an owner has accepted", async () => {
+  const { world, ada, cy, offline, unsent, accept } = await story()
+  await offline(peer => peer.put(['items', 'pisa'], null, 'Pisa', savedHere))
+  await world.settled(ada.person.setRole(ada.group.id, idOf(cy), 'viewer'))
+  await world.arrive(cy)
+  await accept((await unsent()).file)
+  expect(hasSetAsideEdits(cy.group)).toBe(true)
+  await world.cluster.run(120_000)
+  expect(hasSetAsideEdits(cy.group)).toBe(false)
+})
+
 test('accepted edits replace what she had seen, conflict with the rest, and count once', async () => {
   const { world, ada, cy, remove, at, offline, unsent, read, accept, textsOf } = await story()
   const addBeers = (more: number) => (peer: Peer) =>
