@@ -92,6 +92,15 @@ export function farewellCardOf({ invite }: KnownGroup, farewells: readonly Farew
   return { format: 1, person, name: noText, device: 'left', link: linkIdOf(invite), farewells }
 }
 
+/**
+ * True if this person has cards, and each of them retires a key. One such card proves nothing, since
+ * Ben can put his own farewell on a card in Cy's name.
+ */
+export function isSuccessor(id: string, { cards }: Directory): boolean {
+  const own = cards.filter(({ person }) => person === id)
+  return own.length > 0 && own.every(({ farewells = [] }) => farewells.length > 0)
+}
+
 /** Returns the name of a card's item. It begins with the link, so that one range has a link's cards. */
 export function cardItemOf({ link, device, person }: Card): string {
   return `${link} ${device} ${person.slice(0, 8)}`

@@ -7,6 +7,7 @@
  * A *card*, a device's entry in the group's list of people, can be written by any member, and so by
  * the thief. So a card can get a member dropped, but never decides a role or drops an owner.
  */
+import { isSuccessor } from '../cards/directory.ts'
 import type { Card, KnownGroup, LockoutRequest } from '../records/host.ts'
 import type { ChangeContext, Decide } from '../rosters/decision.ts'
 import { linkIdOf, listedIn, peopleIn, type ListedPerson } from '../formats/roster.ts'
@@ -78,7 +79,7 @@ function idsLinkedByCards(
   const byFarewell = directory.cards
     .filter(retiresOldId)
     .map(({ person }) => person)
-    .filter(id => !listed.includes(id))
+    .filter(id => !listed.includes(id) && isSuccessor(id, directory))
   return [...oldIds.map(directory.mainIdOf), ...byFarewell]
 }
 

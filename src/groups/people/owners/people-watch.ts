@@ -12,7 +12,13 @@ import type { RangeEntry } from '../../../store/api/requests.ts'
 import { cell, until, type Live } from '../../../store/support/live.ts'
 import { pause } from '../../../store/support/pause.ts'
 import { answerBackoff, watchItems } from '../cards/card-watch.ts'
-import { currentEntries, farewellCardOf, writeCard, type Directory } from '../cards/directory.ts'
+import {
+  currentEntries,
+  farewellCardOf,
+  isSuccessor,
+  writeCard,
+  type Directory
+} from '../cards/directory.ts'
 import { readFarewells } from '../cards/farewell-register.ts'
 import { believedPeople, readDirectory } from '../cards/signed-cards.ts'
 import { linkIdOf, peopleIn, peopleMax } from '../formats/roster.ts'
@@ -132,8 +138,6 @@ async function listNewcomers(
   if (rosterOf(group) === undefined || needsNewLink(group, 'member')) return
   // The thief of a phone can retire its key in favour of a fresh one. A lockout drops that key only
   // while no roster lists it (`../lockouts/granting.ts`).
-  const isSuccessor = (id: string, { cards }: Directory): boolean =>
-    cards.some(({ person, farewells = [] }) => person === id && farewells.length > 0)
   await listMembers(host, group, entries, (id, directory) => !isSuccessor(id, directory))
 }
 

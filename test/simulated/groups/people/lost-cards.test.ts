@@ -9,10 +9,11 @@ import {
   writeDirectoryItem
 } from '../../../../src/groups/people/cards/directory.ts'
 import { linkIdOf, peopleIn, peopleMax } from '../../../../src/groups/people/formats/roster.ts'
+import { farewellOf } from '../../../../src/groups/people/keys/farewell.ts'
 import { newKeyPair } from '../../../../src/groups/people/keys/person-key.ts'
 import { sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
 import { noText, type Card } from '../../../../src/groups/people/records/host.ts'
-import { rosterOf } from '../../../../src/groups/people/records/membership.ts'
+import { membershipOf, rosterOf } from '../../../../src/groups/people/records/membership.ts'
 import { flat, idOf, isRemoved, namesAt, relayUrl } from './flat.ts'
 
 async function spoilCards(world: PeopleWorld, by: PersonDevice, text?: string): Promise<void> {
@@ -113,4 +114,16 @@ test('a card that is spoiled again and again is put back less and less often', a
   }
   expect(count).toBeGreaterThan(2)
   expect(count).toBeLessThan(12)
+})
+
+test("a member's lockout drops no newcomer on whose card he has put his farewell", async () => {
+  const { world, ada, ben, cy } = await flat()
+  const farewells = membershipOf(ben.group).keys.map(farewellOf)
+  await writeAll(world, await world.arrive(ben), [cardOf(ben, idOf(cy), { farewells })])
+  for (const device of [ben, ada]) await world.visit(device)
+  await world.settled(ben.person.lockOut())
+  await world.arrive(ada)
+  const [request] = (await ada.people()).lockouts ?? []
+  await world.settled(ada.person.confirmLockout(ada.group.id, request?.id ?? 'no request'))
+  expect(peopleIn(rosterOf(ada.group))).toContain(idOf(cy))
 })
