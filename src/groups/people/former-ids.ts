@@ -16,6 +16,7 @@ import type { Invite } from '../../store/api/invite.ts'
 import { utf8 } from '../../store/support/text.ts'
 import { farewellOf, farewellsPerCardMax, type Farewell } from './keys/farewell.ts'
 import type { FormerId, KnownGroup, OwnPerson, PeopleHost } from './records/host.ts'
+import type { Keyring } from './keyrings/keyring-format.ts'
 import { readWholeKeyring } from './keyrings/keyring-sync.ts'
 import { isUnlistedViewer, membershipOf } from './records/membership.ts'
 
@@ -27,9 +28,13 @@ export function withFormerIds(person: OwnPerson, group: KnownGroup): OwnPerson {
   // She has only opened a read-only link, so the group lists no id of hers.
   if (isUnlistedViewer(group)) return person
   const origin = originOf(group.invite)
-  const added = membershipOf(group)
-    .keys.slice(0, farewellsPerCardMax)
-    .map(key => ({ ...farewellOf(key), origin, mayBeInUse: person.keyrings.length > 0 }))
+  const { keys, linkedCopies } = membershipOf(group)
+  const added = keys.slice(0, farewellsPerCardMax).map(key => ({
+    ...farewellOf(key),
+    origin,
+    mayBeInUse: person.keyrings.length > 0,
+    ...(linkedCopies && { linkedCopies })
+  }))
   const others = (person.formerIds ?? []).filter(({ id }) => !hasKey(group, id))
   return { ...person, formerIds: [...others, ...added].slice(-formerIdsMax) }
 }
@@ -52,7 +57,9 @@ export async function releaseFormerIds(host: PeopleHost, group: KnownGroup): Pro
   const keyring = await readWholeKeyring(host)
   if (keyring === undefined) return false
   const used = new Set(keyring.groups.flatMap(({ keys }) => keys.map(({ id }) => id)))
-  const unused = unsure.map(({ id }) => id).filter(id => !used.has(id))
+  const unused = unsure
+    .filter(each => !used.has(each.id) && !isOnSilentDevice(each, keyring))
+    .map(({ id }) => id)
   if (unused.length === 0) return false
   await host.person.update(person => ({
     ...person,
@@ -61,6 +68,14 @@ export async function releaseFormerIds(host: PeopleHost, group: KnownGroup): Pro
     )
   }))
   return true
+}
+
+/**
+ * True if a linked device had this key, and has not said that it has forgotten the group. After a
+ * relay was emptied, the keyring lacks Ben's laptop until that is opened again.
+ */
+export function isOnSilentDevice({ linkedCopies = [] }: FormerId, keyring: Keyring): boolean {
+  return linkedCopies.some(copy => !keyring.forgotten.includes(copy))
 }
 
 /** An id is not a former id while the group has its key, which a keyring can bring back. */

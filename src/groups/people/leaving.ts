@@ -15,6 +15,7 @@ import { farewellAddressOf, postFarewells } from './cards/farewell-register.ts'
 import { readDirectory } from './cards/signed-cards.ts'
 import { isOpen } from './formats/invitation-list.ts'
 import { isAppended } from './formats/register.ts'
+import { isOnSilentDevice } from './former-ids.ts'
 import { invitationsOf, syncInvitations } from './invitations/invitation-sync.ts'
 import { needsNewLink, withdraw } from './invitations/inviting.ts'
 import { sendLoneCard } from './joining.ts'
@@ -195,7 +196,7 @@ export async function sendFarewells(
   syncKeyring: () => Promise<void>,
   forgotten?: KnownGroup
 ): Promise<void> {
-  const { unsentFarewells = [], keyrings } = await host.person.read()
+  const { unsentFarewells = [], formerIds = [], keyrings } = await host.person.read()
   if (unsentFarewells.length === 0) return
   // A crash may have come before the group was deleted.
   const keptIds = (await host.groups.read()).flatMap(group => idsIn(membershipOf(group)))
@@ -208,7 +209,12 @@ export async function sendFarewells(
   const keyring = await readWholeKeyring(host)
   if (keyring === undefined && keyrings.length > 0) return
   const usedIds = keyring?.groups.flatMap(idsIn) ?? []
+  const unsureIds = formerIds
+    .filter(each => keyring !== undefined && isOnSilentDevice(each, keyring))
+    .map(({ id }) => id)
   const sendings = due.map(async unsent => {
+    // The farewell waits until that device's next visit shows whether it still has the group.
+    if (!isOfAny(unsent, usedIds) && isOfAny(unsent, unsureIds)) return
     // A linked device that still has the group sends its own farewell when it forgets the group.
     if (!isOfAny(unsent, usedIds)) await sendFarewell(host, unsent, forgotten)
     await host.person.update(person => ({ ...person, unsentFarewells: othersThan(unsent, person) }))

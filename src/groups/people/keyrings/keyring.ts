@@ -166,17 +166,28 @@ export function withKeyring(
       // The group is looked up again, because an earlier turn of this loop may have merged it with
       // another record of the same group.
       const group = groups.find(each => each.id === id)
-      if (group !== undefined) groups = withGroup(groups, withEntry(group, entry))
+      if (group !== undefined)
+        groups = withGroup(groups, withLinkedCopies(withEntry(group, entry), entry, person))
     }
     const isNewHere = same.length === 0 && !isLinkInUse
     if (isNewHere && !isForgotten(entry, person) && groups.length < groupsMax) {
       const id = toHex(random.randomBytes(8))
       const { invite, folders } = entry
       const group = { id, name: '', invite, movingFrom: [], ...(folders && { folders }) }
-      groups = [...groups, withEntry(group, entry)]
+      groups = [...groups, withLinkedCopies(withEntry(group, entry), entry, person)]
     }
   }
   return groups
+}
+
+/** Notes which other devices have the group. Returns `group` itself if nothing changes. */
+function withLinkedCopies(group: KnownGroup, entry: KeyringGroup, person: OwnPerson): KnownGroup {
+  const { linkedCopies: known = [], mergedIds } = membershipOf(group)
+  const copies = boundedUnion(known, entry.copies).filter(
+    id => id !== group.id && !mergedIds.includes(id)
+  )
+  const linkedCopies = keptCopies({ ...entry, copies }, person)
+  return hasSameJsonText(linkedCopies, known) ? group : withMembership(group, { linkedCopies })
 }
 
 /**

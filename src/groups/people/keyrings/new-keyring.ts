@@ -136,7 +136,9 @@ export async function finishMove(host: PeopleHost): Promise<void> {
       const moved = entry
         ? adopting(group, entry, host.environment)
         : withNewKey(group, host.environment)
-      groups = withGroup(groups, withMembership(moved, { movedToKeyring: keyring }))
+      // The devices of the old keyring count again only once they have joined the new one.
+      const marks = { movedToKeyring: keyring, linkedCopies: undefined }
+      groups = withGroup(groups, withMembership(moved, marks))
     }
     return groups
   })

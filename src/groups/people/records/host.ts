@@ -186,6 +186,8 @@ export interface Membership {
    * Ben has two records if he has opened both an old link and a new one.
    */
   readonly mergedIds: readonly string[]
+  /** The group's ids on the person's other devices. A relay may lose the keyring that lists them. */
+  readonly linkedCopies?: readonly string[] | undefined
   /**
    * The user's name for the group when the keyring was last merged. If `KnownGroup.name` differs,
    * she has renamed the group since.
@@ -356,6 +358,8 @@ export interface FormerId extends Farewell {
   readonly origin: string
   /** True until the keyring has shown that no linked device has the key. */
   readonly mayBeInUse: boolean
+  /** The group's `Membership.linkedCopies`. Each has the key until the keyring has its tombstone. */
+  readonly linkedCopies?: readonly string[] | undefined
 }
 
 /** Locates and opens the register of a group's farewells (`../cards/farewell-register.ts`). */

@@ -1,6 +1,7 @@
 /** Whoever leaves a group says so, and the group keeps an owner who is there. */
 import { expect, test } from 'vitest'
 import type { PersonDevice } from '../../../stories/people/person-device.ts'
+import { peopleIn } from '../../../../src/groups/people/formats/roster.ts'
 import { isOwner, rosterOf } from '../../../../src/groups/people/records/membership.ts'
 import { flat, idOf, namesAt, relayUrl } from './flat.ts'
 
@@ -185,4 +186,29 @@ test('an owner counts a member whose card only the mailbox has', async () => {
   const eve = await world.join('Eve', world.newInvite([relayUrl]), 'owner')
   await world.join('Fay', eve.group.invite)
   await expect(leave(eve)).rejects.toMatchObject({ code: 'ERR_USAGE' })
+})
+
+test.for(['leaves', 'leaves and comes back'])(
+  "an emptied relay's keyring retires no laptop whose phone %s",
+  async what => {
+    const { world, relay, ada, ben, cy, leave, remove } = await leavers()
+    const laptop = await world.link(ben)
+    for (const device of [laptop, ben]) await world.visit(device)
+    relay.emptyBucket()
+    for (const device of [ada, ben]) await world.visit(device)
+    await leave(ben)
+    if (what !== 'leaves') ben.add(ada.group.invite)
+    if (what !== 'leaves') await world.visit(ben)
+    await remove(cy)
+    expect(peopleIn(rosterOf(ada.group))).toContain(idOf(laptop))
+  }
+)
+
+test('a person who has locked her phone out leaves with her other device', async () => {
+  const { world, ada, ben, cy, leave, ownersAmong } = await leavers()
+  const laptop = await world.link(ada)
+  await world.visit(laptop)
+  await world.settled(laptop.person.lockOut())
+  await leave(laptop, true)
+  expect(await ownersAmong(ben, cy)).toHaveLength(1)
 })

@@ -29,6 +29,16 @@ test('the stored farewells are read, and those that wait are sent with their hei
   expect(roleOf(group, ids.cy)).toBe('owner')
 })
 
+test('a stored farewell waits for the linked device that its former id names', async () => {
+  const world = new PeopleWorld('a stored laptop')
+  const ada = await world.link(await world.join('Ada', world.newInvite([relayUrl]), 'owner'))
+  const former = { id: ids.ada, signature: '', origin: '', mayBeInUse: true, linkedCopies: ['laptop'] }
+  const { unsentFarewells } = stored
+  ada.records.person = { ...ada.records.person, unsentFarewells, formerIds: [former] }
+  await world.settled(ada.person.sendFarewells())
+  expect(ada.records.person.unsentFarewells).toEqual(unsentFarewells)
+})
+
 test("an owner's stored notes say who has come and who has left", async () => {
   const group = withLinkState({ id: 'flat', name: '', invite, movingFrom: [] }, stored.link)
   expect([...(await readDirectory({}, group, [])).memberIds]).toEqual([ids.cy])
