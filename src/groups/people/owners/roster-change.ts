@@ -38,7 +38,7 @@ import { attemptsMax, busyError } from '../formats/register.ts'
 import { checkRoster, commit, isBehind, type RosterCheck } from '../rosters/roster-sync.ts'
 import { draftOf, type Draft, type Plan } from '../rosters/roster-plan.ts'
 import { eraseOldMailboxes, visitForwards } from '../rosters/link-cleanup.ts'
-import { checkNewOwners } from './succession.ts'
+import { checkNewOwners, withCopiesNamed } from './succession.ts'
 
 /** Runs the three steps, and starts again if another device of the owner commits first. */
 export async function changeRoster(
@@ -134,7 +134,7 @@ async function prepare(
   if (decided === undefined) return 'unchanged'
   const plan = await withInvitations(decided, context)
   // A guest may have left again before any owner has listed her.
-  const people = withoutLeavers(plan.people)
+  const people = withCopiesNamed(withoutLeavers(plan.people), directory)
   const draft = await draftOf(group, parent ? [parent] : [], { ...plan, people }, host.environment)
   return { ...draft, roster: withLastWrites(draft.roster, lastWrites) }
 }

@@ -7,13 +7,14 @@
  * an *heir* by an amendment of the roster, which keeps the link.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import type { Directory } from '../cards/directory.ts'
 import { readFarewells } from '../cards/farewell-register.ts'
 import { attemptsMax, busyError } from '../formats/register.ts'
 import { withEntries } from '../formats/roster-amendment.ts'
 import { listedIn, ownersIn, type ListedPerson, type Roster } from '../formats/roster.ts'
 import { needsNewLink } from '../invitations/inviting.ts'
 import type { KeyPair } from '../keys/person-key.ts'
-import type { KnownGroup, PeopleHost } from '../records/host.ts'
+import type { Card, KnownGroup, PeopleHost } from '../records/host.ts'
 import {
   groupWithId,
   idsIn,
@@ -29,6 +30,20 @@ import { amendRoster, checkRoster, repair } from '../rosters/roster-sync.ts'
 
 /** An always-on copy is a member, but nobody can invite or remove through it. */
 export const alwaysOnName = 'Always-on copy'
+
+/** An heir is chosen from the roster alone, so that must have the name of each always-on copy. */
+export function withCopiesNamed(
+  people: readonly ListedPerson[],
+  { cards }: Directory
+): readonly ListedPerson[] {
+  const others = new Set(cards.filter(({ name }) => name.text !== alwaysOnName).map(personOf))
+  const copies = new Set(cards.map(personOf).filter(id => !others.has(id)))
+  return people.map(each =>
+    each.name === undefined && copies.has(each.id) ? { ...each, name: alwaysOnName } : each
+  )
+}
+
+const personOf = ({ person }: Card): string => person
 
 /**
  * Returns the member who becomes the owner, if all owners are among `leavers`. That is the former

@@ -1,7 +1,9 @@
 /** Whoever leaves a group says so, and the group keeps an owner who is there. */
 import { expect, test } from 'vitest'
+import { PeopleWorld } from '../../../stories/people/people-world.ts'
 import type { PersonDevice } from '../../../stories/people/person-device.ts'
 import { peopleIn } from '../../../../src/groups/people/formats/roster.ts'
+import { alwaysOnName } from '../../../../src/groups/people/owners/succession.ts'
 import { isOwner, rosterOf } from '../../../../src/groups/people/records/membership.ts'
 import { flat, idOf, namesAt, relayUrl } from './flat.ts'
 
@@ -212,3 +214,19 @@ test('a person who has locked her phone out leaves with her other device', async
   await leave(laptop, true)
   expect(await ownersAmong(ben, cy)).toHaveLength(1)
 })
+
+test.for([undefined, 'without a roster'] as const)(
+  'an always-on copy that a new link has listed inherits no group (stored: %s)',
+  async stored => {
+    const world = new PeopleWorld('a copy')
+    const founder = stored ? 'earlier owner' : 'owner'
+    const ada = await world.join('Ada', world.newInvite([relayUrl]), founder)
+    await world.join(alwaysOnName, ada.group.invite)
+    await world.settled(ada.person.replaceLink(ada.group.id))
+    await world.closeAll(1000)
+    const ben = await world.join('Ben', ada.group.invite)
+    await world.settled(ada.forget(true))
+    await world.visit(ben)
+    expect(isOwner(ben.group)).toBe(true)
+  }
+)
