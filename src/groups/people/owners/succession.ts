@@ -15,6 +15,7 @@ import { listedIn, ownersIn, type ListedPerson, type Roster } from '../formats/r
 import { needsNewLink } from '../invitations/inviting.ts'
 import type { KeyPair } from '../keys/person-key.ts'
 import type { Card, KnownGroup, PeopleHost } from '../records/host.ts'
+import { knownRequests } from '../records/lockout-request.ts'
 import {
   groupWithId,
   idsIn,
@@ -55,7 +56,10 @@ function heirIn(group: KnownGroup, leavers: readonly string[]): ListedPerson | u
   const staying = listedIn(roster, group.invite).filter(({ id }) => !leavers.includes(id))
   if (staying.some(({ role }) => role === 'owner')) return undefined
   const members = staying.filter(({ role, name }) => role === 'member' && name !== alwaysOnName)
-  return members.find(({ id }) => id === roster.maker) ?? members[0]
+  // While a lockout waits, the thief has that member's key, and could lock her out as an owner.
+  const stolenIds = knownRequests(group).flatMap(({ oldIds }) => oldIds)
+  const safe = members.filter(({ id }) => !stolenIds.includes(id))
+  return safe.find(({ id }) => id === roster.maker) ?? safe[0] ?? members[0]
 }
 
 /** Returns the amended roster that has an heir as its owner, if one is needed and there is one. */

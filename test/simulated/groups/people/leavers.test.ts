@@ -230,3 +230,18 @@ test.for([undefined, 'without a roster'] as const)(
     expect(isOwner(ben.group)).toBe(true)
   }
 )
+
+test('a member whose stolen phone is still in the group is the last to inherit it', async () => {
+  const world = new PeopleWorld('an heir')
+  const ada = await world.join('Ada', world.newInvite([relayUrl]), 'owner')
+  const phone = await world.join('Ben', ada.group.invite)
+  await world.visit(ada)
+  const [cy, tablet] = [await world.join('Cy', ada.group.invite), await world.link(phone)]
+  await world.visit(tablet)
+  await world.settled(tablet.person.lockOut())
+  await world.visit(ada)
+  await world.settled(ada.forget(true))
+  await world.closeAll(1000)
+  for (const device of [phone, cy]) await world.visit(device)
+  expect([phone, cy].map(({ group }) => isOwner(group))).toEqual([false, true])
+})
