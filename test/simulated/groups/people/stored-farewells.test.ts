@@ -32,7 +32,13 @@ test('the stored farewells are read, and those that wait are sent with their hei
 test('a stored farewell waits for the linked device that its former id names', async () => {
   const world = new PeopleWorld('a stored laptop')
   const ada = await world.link(await world.join('Ada', world.newInvite([relayUrl]), 'owner'))
-  const former = { id: ids.ada, signature: '', origin: '', mayBeInUse: true, linkedCopies: ['laptop'] }
+  const former = {
+    id: ids.ada,
+    signature: '',
+    origin: '',
+    mayBeInUse: true,
+    linkedCopies: ['laptop']
+  }
   const { unsentFarewells } = stored
   ada.records.person = { ...ada.records.person, unsentFarewells, formerIds: [former] }
   await world.settled(ada.person.sendFarewells())
