@@ -41,8 +41,8 @@ export const lockoutBugs: readonly PlantedBug[] = [
     name: 'revoked-device-link-opens',
     breaks: "a revoked device link gives a device's groups to the thief",
     file: 'groups/people/lockouts/revoked-link.ts',
-    find: '[isReplaced(host, entry), isAskedToGo(host, entry)]',
-    replace: '[isReplaced(host, entry)]',
+    find: '(isRequested ||= isSo)',
+    replace: '(isRequested &&= isSo)',
     foundBy: deviceLinks
   }
 ]

@@ -48,6 +48,7 @@ import type { Live } from '../../../store/support/live.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
 import { createInvite, replaceInvite } from '../../../platforms/invite.ts'
 import { foldersOfBoth } from '../../people/records/folders.ts'
+import { refuseDeadLink } from './dead-link.ts'
 import { isListedViewer, isOut, isShutOut } from '../../people/records/removal.ts'
 import { AppFolders } from './app-folders.ts'
 import { checkBlockedRelays } from './dropped-relays.ts'
@@ -369,9 +370,7 @@ export class DeviceGroups implements InnerGroups {
     const isKnown = (record: GroupRecord): boolean =>
       hasSameLink(record, { invite }) || makesObsolete(record, invite)
     if (this.#options.mailbox === false || (await this.#records.read()).some(isKnown)) return
-    // A page that is offline may be unable to load the check, and joins without it.
-    const check = await import('./dead-link.ts').catch(() => undefined)
-    await check?.refuseDeadLink(this.#peers.inviteOf(invite))
+    await refuseDeadLink(this.#peers.inviteOf(invite))
   }
 
   /**

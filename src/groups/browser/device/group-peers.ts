@@ -38,7 +38,7 @@ import { checkLink, type LinkChangeOptions } from '../../../store/support/link-c
 import { Mutex } from '../../../store/support/mutex.ts'
 import { reasonOf } from '../../../store/support/text.ts'
 import { droppedRelaysOf, droppedUrlsOf } from './dropped-relays.ts'
-import type { Ending } from './ending-links.ts'
+import { endLinks, keepEndingLinks, type Ending } from './ending-links.ts'
 import type { FeatureHooks } from './features.ts'
 import type { GroupList } from './group-list.ts'
 import { hasSameLink, recordWithId, type GroupRecord, type GroupRecords } from './group-records.ts'
@@ -158,11 +158,7 @@ export class GroupPeers {
 
   /** Ends the group's replaced links. Resolves to a sentence for the user if one is still open. */
   async endLinks({ id, endingLinks }: GroupRecord, peer: Peer): Promise<string | undefined> {
-    if (endingLinks === undefined) return undefined
-    return import('./ending-links.ts').then(
-      ({ endLinks }) => endLinks(this.#endingOf(id, peer)),
-      reasonOf
-    )
+    return endingLinks && endLinks(this.#endingOf(id, peer))
   }
 
   #keepEndingLinks({ record, peer, isForOneCall }: OpenGroup): void {
@@ -171,9 +167,7 @@ export class GroupPeers {
       (this.#options.logger ?? consoleLogger).warn('an old link has not ended yet', {
         reason: reasonOf(reason)
       })
-    import('./ending-links.ts')
-      .then(({ keepEndingLinks }) => keepEndingLinks(this.#endingOf(record.id, peer), warn))
-      .catch(warn)
+    keepEndingLinks(this.#endingOf(record.id, peer), warn).catch(warn)
   }
 
   #endingOf(id: string, peer: Peer): Ending {
