@@ -2,6 +2,7 @@
 import type { PlantedBug } from './planted-bug.ts'
 
 const removal = 'simulated/groups/people/removal.test.ts'
+const gate = 'simulated/groups/people/gate.test.ts'
 const newLink = 'simulated/groups/people/new-link.test.ts'
 const keyring = 'simulated/groups/people/keyring.test.ts'
 
@@ -47,8 +48,7 @@ export const peopleBugs: readonly PlantedBug[] = [
     file: 'relay/mailboxes/socket-session.ts',
     find: 'this.#host.store.checkFreshness()',
     replace: 'void this.#host.store',
-    people: true,
-    check: 'UNWANTED'
+    foundBy: gate
   },
   {
     name: 'pong-overtakes-a-roster',
@@ -56,8 +56,7 @@ export const peopleBugs: readonly PlantedBug[] = [
     file: 'relay/mailboxes/socket-session.ts',
     find: 'return this.#pong()',
     replace: 'return this.#isClosed ? this.#pong() : this.#host.send(heartbeat.pong)',
-    people: true,
-    check: 'UNWANTED'
+    foundBy: gate
   },
   {
     name: 'older-roster-is-followed',
