@@ -10,7 +10,9 @@
  */
 import type { Invite } from '../../../src/store/api/invite.ts'
 import type { Peer } from '../../../src/store/api/peer.ts'
-import { membershipOf, ownIdIn } from '../../../src/groups/people/records/membership.ts'
+import { hasMakerSteppedDown } from '../../../src/groups/people/rosters/roster-plan.ts'
+import { checkRoster } from '../../../src/groups/people/rosters/roster-sync.ts'
+import { membershipOf, ownIdIn, rosterOf } from '../../../src/groups/people/records/membership.ts'
 import { gateMs } from '../../../src/groups/people/rosters/roster-gate.ts'
 import { reasonOf } from '../../../src/store/support/text.ts'
 import { oneOf } from '../devices/habits.ts'
@@ -226,6 +228,7 @@ class PeopleRun {
   async #change(what: string, call: (device: PersonDevice) => Promise<void>): Promise<boolean> {
     const world = this.#world
     const device = oneOf(world.random, this.#owner.devices)
+    await this.#finishHandover(device)
     const old = this.#latest
     const change = call(device)
     if (world.random.below(2) === 0) await world.settled(change)
@@ -243,6 +246,15 @@ class PeopleRun {
     if (leftBehind.length > 0)
       this.#model.problems.push('UNWANTED: the old link still opens the data')
     return true
+  }
+
+  /** A new owner's first visit replaces the link, which must not pass for her next change. */
+  async #finishHandover(device: PersonDevice): Promise<void> {
+    const world = this.#world
+    const { group } = await world.settled(checkRoster(device.app.host, device.group.id))
+    if (hasMakerSteppedDown(rosterOf(group))) await world.visit(device)
+    const { invite } = device.group
+    if (invite.cluster !== this.#latest.cluster) this.#links.unshift(invite)
   }
 
   /**

@@ -31,6 +31,7 @@ import { entryFor } from './keyring.ts'
 import { isFromLockout, keyringsMax, replacedKeyringsMax, type Keyring } from './keyring-format.ts'
 import { adoptedKeys, withNewKey } from '../records/lockout-keys.ts'
 import {
+  isReplacedByItsOwner,
   membershipOf,
   movedTo,
   rosterOf,
@@ -165,14 +166,17 @@ function adopting(group: KnownGroup, entry: KeyringGroup, random: Randomness): K
 
 /**
  * Moves the record to the entry's link. If the tablet has once had the laptop's link, or the laptop
- * the tablet's, both links are the real group's, and the laptop's unsent edits come along.
+ * the tablet's, both links are the real group's, and the laptop's unsent edits come along. So they do
+ * if the tablet has skipped the laptop's link, by a roster that replaces it.
  * Otherwise the laptop's link may be the thief's, and he may have written into its storage. Its
  * edits are then *set aside*: they are saved, but not sent (`../records/set-aside.ts`).
  */
 function atLinkOf(entry: KeyringGroup, group: KnownGroup): KnownGroup {
   const { invite, former, abandoned, replaced } = entry
   const areLinksRelated =
-    former.includes(group.invite.cluster) || membershipOf(group).former.includes(invite.cluster)
+    former.includes(group.invite.cluster) ||
+    membershipOf(group).former.includes(invite.cluster) ||
+    isReplacedByItsOwner(group.invite, replaced)
   const move = areLinksRelated ? movedTo : movedAside
   const updated = withMembership(group, { abandoned })
   const moved = group.invite.cluster === invite.cluster ? updated : move(updated, invite)
