@@ -298,6 +298,8 @@ export class DevicePerson {
     reader.finish()
     const address = readDeviceLink(link)
     if (address === undefined) return false
+    // After a crash in this call, the groups may still have the keys that this link replaces.
+    await finishMove(host)
     const own = await host.person.read()
     const isLinked = own.keyrings.some(({ id }) => id === address.id)
     const keyring = isLinked ? undefined : await findKeyring(host, address)

@@ -33,6 +33,7 @@ import { inviteIn, linkIdOf } from '../../../../src/groups/people/formats/roster
 import { newestRoster } from '../../../../src/groups/people/rosters/roster-chain.ts'
 import { amendRoster } from '../../../../src/groups/people/rosters/roster-sync.ts'
 import { sameAsSignatures } from '../../../../src/groups/people/keys/same-person.ts'
+import { checkRoster } from '../../../../src/groups/people/rosters/roster-sync.ts'
 import { flat, idOf, isRemoved, namesAt, relayUrl } from './flat.ts'
 import { storedKeyringOf } from '../../../../src/groups/people/keyrings/keyring-format.ts'
 
@@ -180,6 +181,32 @@ test.each(['owner', 'member'] as const)(
     await expectPhoneOut(tablet)
   }
 )
+
+test('a tablet keeps its edits under a link that the other devices have skipped', async () => {
+  const { world, ada, cy, tablet, saved, open, lockOutFully } = await losing('member')
+  await world.settled(ada.person.replaceLink(ada.group.id))
+  await world.settled(checkRoster(tablet.app.host, tablet.group.id))
+  await world.add(await world.offline(tablet), 'unsent')
+  await world.closeAll(1000)
+  await world.settled(ada.person.replaceLink(ada.group.id))
+  const fresh = await open(saved)
+  await lockOutFully(fresh)
+  await open(await world.settled(fresh.person.deviceLink(page)), tablet)
+  await world.visit(tablet)
+  expect(await world.visit(cy)).toEqual(['tea', 'unsent'])
+})
+
+test('a new device link opens again after a crash before the groups have its keys', async () => {
+  const { world, tablet, saved, open, lockOut } = await losing('member')
+  const fresh = await open(saved)
+  await lockOut(fresh)
+  const link = await world.settled(fresh.person.deviceLink(page))
+  void tablet.person.linkDevice(link, { confirm: () => true })
+  await world.cluster.runUntil(() => tablet.records.person.unfinishedMove !== undefined, 60_000)
+  tablet.crash()
+  await open(link, tablet)
+  expect(codeAt(tablet)).toBe(codeAt(fresh))
+})
 
 test('a tablet that is linked again while the request waits follows by itself', async () => {
   const { world, tablet, saved, open, lockOut, confirm, expectPhoneOut } = await losing('member')
