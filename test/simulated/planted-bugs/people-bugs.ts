@@ -1,6 +1,7 @@
 /** Bugs of rosters and keyrings. The runs with `--people` find those with a `check`. */
 import type { PlantedBug } from './planted-bug.ts'
 
+const roles = 'simulated/groups/people/roles.test.ts'
 const removal = 'simulated/groups/people/removal.test.ts'
 const gate = 'simulated/groups/people/gate.test.ts'
 const newLink = 'simulated/groups/people/new-link.test.ts'
@@ -97,8 +98,7 @@ export const peopleBugs: readonly PlantedBug[] = [
     file: 'groups/people/rosters/roster-plan.ts',
     find: 'if (other === undefined) return []',
     replace: 'if (other === undefined) return person',
-    people: true,
-    check: 'UNWANTED'
+    foundBy: roles
   },
   {
     name: 'restored-roster-is-not-repaired',

@@ -1,6 +1,8 @@
 /** Bugs of roles, invitations and lockouts. The runs with `--roles` find those without `foundBy`. */
 import type { PlantedBug } from './planted-bug.ts'
 
+const roles = 'simulated/groups/people/roles.test.ts'
+const lockout = 'simulated/groups/people/lockout.test.ts'
 const invitations = 'simulated/groups/people/invitations.test.ts'
 
 export const roleBugs: readonly PlantedBug[] = [
@@ -51,8 +53,7 @@ export const roleBugs: readonly PlantedBug[] = [
     find: 'keyrings: [{ ...address, replaces }],',
     replace:
       'keyrings: [{ ...address, replaces }, ...(entries.length > 0 ? person.keyrings : [])],',
-    roles: true,
-    check: 'UNWANTED'
+    foundBy: lockout
   },
   // An old id stays an alias.
   {
@@ -71,8 +72,7 @@ export const roleBugs: readonly PlantedBug[] = [
     file: 'groups/people/rosters/roster-sync.ts',
     find: 'if (stored === undefined) return false',
     replace: 'if (stored === undefined) return true',
-    roles: true,
-    check: 'OUTDATED'
+    foundBy: roles
   },
   {
     name: 'removed-owner-keeps-the-key',
@@ -149,8 +149,7 @@ export const roleBugs: readonly PlantedBug[] = [
     file: 'groups/people/invitations/invitation-sync.ts',
     find: "const staysOwner = inviter?.role === 'owner'",
     replace: "const staysOwner = inviter?.role === 'owner' || !isForced",
-    roles: true,
-    check: 'UNWANTED'
+    foundBy: invitations
   },
   // A page crashes while it claims, or two devices race.
   {
@@ -168,8 +167,7 @@ export const roleBugs: readonly PlantedBug[] = [
     file: 'groups/people/invitations/invitation-claim.ts',
     find: 'if (await register.replace(reading, pending.claim)) return',
     replace: 'if ((await register.replace(reading, pending.claim)) || attempt === 0) return',
-    roles: true,
-    check: 'UNWANTED'
+    foundBy: invitations
   },
   // A removed person has unsent edits. `unsent-bugs.ts` has further such bugs.
   {
