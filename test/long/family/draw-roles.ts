@@ -84,7 +84,7 @@ function take(family: Family, invitation: Invitation): void {
     family.devicesOf(person)[0] ?? family.addDevice(`${person}'s phone`, family.newApp())
   const admitter = family.ownersDevice()
   family.fillMailbox()
-  // An owner's open page would change the link for a new owner while she is still joining.
+  // An owner's open page would make her an owner while she is still joining.
   family.close(device, ...family.devices.filter(each => role === 'owner' && family.isOwners(each)))
   family.steps.push({ kind: 'takeInvitation', ...tabOf(device) })
   invitation.isOpen = false

@@ -102,7 +102,7 @@ function switchOffOldRelays(family: Family): void {
 function handOver(family: Family, heir: Device): void {
   const [by, person] = [family.ownersDevice(), personOf(heir.name)]
   // In format 2, the next visit of an owner replaces the link that the former owner has made.
-  if (family.isFormatTwo)
+  if (family.isFormatTwo || isUpdated(by))
     family.close(...family.devices.filter(family.isOwners), ...family.devicesOf(person))
   family.changeLink({ call: 'handOver', person }, by)
   family.dropOwner(personOf(by.name))
@@ -239,6 +239,7 @@ export function drawStory(seed: number): Story {
     family.chance(0.2) ? 'released' : family.newApp()
   )
   family.steps.push({ kind: 'found', ...tabOf(founders), hasOptionRelays: family.hasOptionRelays })
+  family.isFormatTwo = isUpdated(founders)
   welcomeNewcomer(family)
   welcomeNewcomer(family)
   // Each story favours other turns, so that a rare sequence of a few kinds comes up sooner.

@@ -202,7 +202,7 @@ export class Family {
     const isHasty = this.chance(0.3)
     this.steps.push({ kind: 'changeLink', ...tabOf(device), ...change, isHasty })
     if (isHasty) this.filler = device
-    if (needsFormatTwo(change)) this.isFormatTwo = true
+    if (needsFormatTwo(change) || isUpdated(device)) this.isFormatTwo = true
   }
 
   remove({ name }: Device, by = this.ownersDevice()): void {

@@ -361,7 +361,8 @@ const calls = {
     if (change.call !== 'invite') return undefined
     const { person: name, role, days } = change
     const expiresInMs = days * dayMs
-    return groups.people.invite(id, { name, role, page: location.origin, expiresInMs })
+    // The user agrees to a new link, which a group of the last release may need once.
+    return groups.people.invite(id, { name, role, page: location.origin, expiresInMs, force: true })
   },
 
   /** Resolves to the code for an owner, unless the lockout has taken effect. */

@@ -16,7 +16,9 @@ export const rolePlayers = {
   async renewLink(world: World, step: Step<'renewLink'>): Promise<void> {
     const tab = await world.openTab(step)
     if (step.guest !== undefined) world.ledger.roleChanged(step.guest, 'owner')
-    await tab.call('untilPastLinks', world.clusters)
+    // Only the last release makes a new link for a guest who becomes an owner.
+    if (step.guest === undefined || step.app === 'released')
+      await tab.call('untilPastLinks', world.clusters)
     await world.takeLinkFrom(tab)
     await world.untilListed(tab)
     await world.syncAndClose(tab)

@@ -33,7 +33,7 @@ export type LinkChange =
   | { readonly call: 'replaceLink' | 'moveToRelays' }
   | { readonly call: 'remove' | 'handOver'; readonly person: string }
   | { readonly call: 'setRole'; readonly person: string; readonly role: Role }
-  /** Only a group's first invitation changes the link. */
+  /** At most a group's first invitation changes the link. */
   | { readonly call: 'invite'; readonly person: string; readonly role: Role; readonly days: number }
   /** An owner locks out her own devices, or confirms the request of `askForLockout`. */
   | {
@@ -42,7 +42,7 @@ export type LinkChange =
       readonly lost: readonly DeviceName[]
     }
 
-/** The first of these calls gives the group a roster of format 2. */
+/** The last release writes a roster of format 2 only from the first of these calls on. */
 export const needsFormatTwo = ({ call }: LinkChange): boolean =>
   ['setRole', 'invite', 'lockOut', 'confirmLockout'].includes(call)
 

@@ -90,7 +90,12 @@ describe('the family of 0.10.0', () => {
     'offline, the browser of %s has its group, its entries and its unsent edits',
     async ([name, amounts, unsent]) => {
       const phone = await family().phoneOf(name)
-      expect(await phone('groups', site)).toMatchObject(story.groups[name] ?? [])
+      // The release let a removed person write on. Today her group is read-only.
+      const groups = (story.groups[name] ?? []).map(group => ({
+        ...group,
+        ...(group.isRemoved && { isReadOnly: true })
+      }))
+      expect(await phone('groups', site)).toMatchObject(groups)
       expect(await phone('amounts')).toEqual(amounts)
       if (unsent !== undefined) expect((await phone('unsentItems')).toSorted()).toEqual(unsent)
     }
