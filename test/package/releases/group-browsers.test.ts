@@ -91,10 +91,8 @@ describe('the family of 0.10.0', () => {
     async ([name, amounts, unsent]) => {
       const phone = await family().phoneOf(name)
       // The release let a removed person write on. Today her group is read-only.
-      const groups = (story.groups[name] ?? []).map(group => ({
-        ...group,
-        ...(group.isRemoved && { isReadOnly: true })
-      }))
+      const changed = name === 'cyd' ? { isReadOnly: true } : {}
+      const groups = story.groups[name]?.map((group): object => ({ ...group, ...changed })) ?? []
       expect(await phone('groups', site)).toMatchObject(groups)
       expect(await phone('amounts')).toEqual(amounts)
       if (unsent !== undefined) expect((await phone('unsentItems')).toSorted()).toEqual(unsent)

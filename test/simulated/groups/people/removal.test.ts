@@ -13,6 +13,7 @@ import { long } from '../../../setup/sample.ts'
 import { dayMs } from '../../../setup/groups/visiting-group.ts'
 import { rosterOfFormatOne } from '../../../stories/people/earlier-groups.ts'
 import { parsedRoster } from '../../../../src/groups/people/formats/stored-roster.ts'
+import type { KeyPair } from '../../../../src/groups/people/keys/person-key.ts'
 import { flat, idOf, isRemoved, namesAt, relayUrl } from './flat.ts'
 
 type Flat = Awaited<ReturnType<typeof flat>>
@@ -22,10 +23,10 @@ async function forgeRoster(
   { world, relay, invite }: Flat,
   forger: PersonDevice,
   people: readonly PersonDevice[],
-  [key] = membershipOf(forger.group).keys
+  key = membershipOf(forger.group).keys[0] as KeyPair
 ) {
   const [owner, { environment }] = [idOf(forger), forger.app.host]
-  const keys = rosterKeys(invite, key!.id, [key!])
+  const keys = rosterKeys(invite, key.id, [key])
   const roster = rosterOfFormatOne(
     invite,
     [],
@@ -196,13 +197,13 @@ test('a former owner can mislead only a device that has not visited since the ha
   const group = await flat()
   const { world, invite, ada, ben, cy, remove } = group
   const absent = await world.join('Dee', invite)
-  const key = ownersKeyOf(ada.group)!
+  const key = ownersKeyOf(ada.group)
   await world.settled(ada.person.handOver(ada.group.id, idOf(ben)))
   const newcomer = await world.join('Eli', ada.group.invite)
   expect(await namesAt(newcomer)).toEqual(['Ada', 'Ben', 'Cy', 'Dee', 'Eli'])
   await world.visit(cy)
   await remove(ada, ben)
-  await forgeRoster(group, ada, [ada, cy, absent], [key])
+  await forgeRoster(group, ada, [ada, cy, absent], key)
   for (const device of [cy, absent]) await world.visit(device)
   expect(cy.group.invite).toEqual(ben.group.invite)
   expect(absent.group.invite.roster).toBe(idOf(ada))
