@@ -88,7 +88,8 @@ export class LinkDevice {
   }
 
   #optionsOf(invite: Invite): PeerOptions {
-    return { ...this.#runOf(invite).options(), ...invite }
+    // These stories edit before a first sync, for which a newcomer's update would wait.
+    return { ...this.#runOf(invite).options(), ...invite, fromLink: false }
   }
 
   #runOf(invite: Pick<Invite, 'cluster'>): PeerRun {
