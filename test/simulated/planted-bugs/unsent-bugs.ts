@@ -40,8 +40,8 @@ export const unsentBugs: readonly PlantedBug[] = [
     name: 'link-brings-edits-along',
     breaks: "a removed person's edits arrive unasked when she opens the group's link",
     file: 'groups/people/records/removal.ts',
-    find: 'return membership.invitation !== undefined || !mayBeUnknown(membership)',
-    replace: 'return membership.invitation !== undefined',
+    find: ' || isLinked || !mayBeUnknown(membership)',
+    replace: ' || isLinked',
     foundBy: 'simulated/groups/people/coming-back.test.ts'
   },
   {

@@ -222,12 +222,13 @@ export function withEntry(known: KnownGroup, entry: KeyringGroup): KnownGroup {
 /**
  * True if no owner has known of this device, and `entry` has the key of another. That other device
  * cannot tell a newcomer who was left behind from a removed person, and has abandoned her link.
+ * A guest's new key shows nothing of the kind: a removed person gets one by each invitation.
  */
 function wasLeftBehind(group: KnownGroup, entry: KeyringGroup): boolean {
   const membership = membershipOf(group)
   const isNewcomer =
     membership.former.length === 0 && !wasInvited(group) && mayBeUnknown(membership)
-  return isNewcomer && idsIn(entry).some(id => !idsIn(membership).includes(id))
+  return isNewcomer && !entry.isGuest && idsIn(entry).some(id => !idsIn(membership).includes(id))
 }
 
 /** True if `entry` is this group under a later link, as a device with other keys has joined it. */

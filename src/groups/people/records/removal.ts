@@ -22,7 +22,9 @@ export function isOut({ invite, membership }: StoredPlace): boolean {
 export function isShutOut(group: StoredPlace): boolean {
   const { membership } = group
   if (membership === undefined || !isOut(group)) return false
-  return membership.invitation !== undefined || !mayBeUnknown(membership)
+  // A linked device may have sent her card, although this one has not.
+  const isLinked = (membership.linkedCopies ?? []).length > 0
+  return membership.invitation !== undefined || isLinked || !mayBeUnknown(membership)
 }
 
 /** True if an owner has made this person a viewer, which no link undoes. */

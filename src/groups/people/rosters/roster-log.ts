@@ -91,7 +91,13 @@ export async function restoreLog(
   if (readings.every(({ names }) => missingFrom(names, log).length === 0)) return readings
   const warn = (error: unknown): void => host.warn('a relay lacks a roster', error)
   // The relay may have lost the logs of former owners too. Nothing waits for their repair, because
-  // a former relay may be gone for good.
+  // a former relay may be gone for good. They become due for a visit first, so that the next start
+  // repairs them if this page closes too soon.
+  if (membershipOf(group).forwards.some(({ visitedMs }) => visitedMs !== undefined))
+    await updateGroup(host, group, latest => {
+      const forwards = membershipOf(latest).forwards.map(({ visitedMs: _ms, ...due }) => due)
+      return withMembership(latest, { forwards })
+    }).catch(warn)
   for (const forward of membershipOf(group).forwards)
     for (const register of rosterRegisters(host, group, forward))
       register.restore(logOf(group, forward.signer)).catch(warn)

@@ -135,6 +135,23 @@ test.for(['openLink', 'openInvitation'] as const)(
   }
 )
 
+test.for(['phone', 'tablet'] as const)(
+  'a tablet that has never been online in the group brings no edit when her %s is invited again',
+  async invited => {
+    const { world, ada, cy, remove, addOffline, openInvitation, listed } = await story()
+    const tablet = await world.link(cy)
+    await addOffline(tablet, 'late')
+    await remove(cy)
+    const [first, second] = invited === 'phone' ? [cy, tablet] : [tablet, cy]
+    await openInvitation(first)
+    await world.visit(first)
+    for (const device of [first, second]) await world.settled(device.person.syncKeyring('always'))
+    for (const device of [ada, tablet]) await world.visit(device)
+    expect(await world.visit(ada)).toEqual([])
+    expect(await listed(tablet)).toEqual(['late'])
+  }
+)
+
 test.for([
   { isOut: true, listedBy: 'an amendment' },
   { isOut: true, listedBy: 'a new link' },

@@ -158,6 +158,23 @@ test.for<Origin>(['new', 'stored without a roster', 'stored in format 1'])(
   }
 )
 
+test('a page that closes while it refills a relay leaves the former registers due', async () => {
+  const { world, ada, ben, link, remove } = await family('stored in format 1')
+  const cy = await world.join('Cy', link)
+  await remove(cy, ada)
+  for (const device of [ben, ben]) await world.visit(device)
+  await world.closeAll(1000)
+  world.relayAt(relayUrl).restart(new Map())
+  const isDue = () => membershipOf(ben.group).forwards.every(each => each.visitedMs === undefined)
+  expect(isDue()).toBe(false)
+  void ben.app.open(ben.group.id)
+  await world.cluster.runUntil(isDue, 10_000)
+  expect(isDue()).toBe(true)
+  ben.crash()
+  for (const device of [ben, cy]) await world.visit(device)
+  expect(isRemoved(cy)).toBe(true)
+})
+
 test.for(['setRole', 'handOver', 'lockOut'] as const)(
   'a newcomer repairs an emptied relay after %s, for a member at the first link',
   async change => {
