@@ -90,7 +90,7 @@ export class Cache {
       if (isPart(row)) return nowMs - row.usedAt > partRetentionMs
       // The row of a sent delete, or of a copy without bytes, stays for `recentMs`. That is only so
       // that it can be sent again if the server is restored from a backup that lacks it.
-      const isDeleteOrCopy = row.kind !== undefined
+      const isDeleteOrCopy = isDelete(row) || row.kind === 'copy'
       return isDeleteOrCopy && row.isSent && nowMs - (row.sentAt ?? 0) > recentMs
     }
     await this.#keepAtMost(bytesMax, isCached)

@@ -34,8 +34,11 @@ export interface Row {
    * - A `'copy'` has an empty blob, because the device lacked the bytes of its source.
    * - A `'delete'` has an empty blob and an empty hash.
    * - A `'part'` has some bytes of an unfinished download.
+   * - A `'note'` has an empty blob, and says that an entry has had the file (`unseen-drops.ts`).
    */
-  readonly kind?: 'copy' | 'delete' | 'part' | undefined
+  readonly kind?: 'copy' | 'delete' | 'part' | 'note' | undefined
+  /** The keys of a note's entries, by `toMapKey`. */
+  readonly namedBy?: readonly string[] | undefined
   /** The path of the file that this one is a copy of. */
   readonly from?: string | undefined
   /**

@@ -49,6 +49,7 @@ import { catalogOf, type Remote } from './remote.ts'
 import { Reconciler } from './reconciler.ts'
 import { pauseAfter, Sender, unsentOf } from './sender.ts'
 import type { Files, FilesOptions, FileView, UnsentFile, Uploads } from './types.ts'
+import { UnseenDrops } from './unseen-drops.ts'
 import { UploadOutcomes } from './upload-outcomes.ts'
 import { problemOf, waitsForOthers, FileQueue, type PathOf } from './file-queue.ts'
 
@@ -120,6 +121,8 @@ class DeviceFiles implements Files {
   /** `#lostGrants` and `#reconciler` are `undefined` if the remote has no catalog. */
   readonly #lostGrants: LostGrants | undefined
   readonly #reconciler: Reconciler | undefined
+  /** It needs a catalog and a peer. */
+  readonly #unseenDrops: UnseenDrops | undefined
   readonly #fetcher: Fetcher
   readonly #queue: FileQueue
   readonly #sender: Sender
@@ -176,6 +179,8 @@ class DeviceFiles implements Files {
     this.#sender = new Sender({ ...shared, device, reconciler, peer: settings.peer })
     const { peer } = settings
     this.#peer = peer !== undefined && 'addPart' in peer ? peer : undefined
+    this.#unseenDrops =
+      catalog && this.#peer && new UnseenDrops({ rows, catalog, closed, peer: this.#peer })
     if (this.#peer !== undefined) this.#becomePartOf(this.#peer)
     this.#reconciler?.soon()
     void lostGrants?.checkIfDue()
@@ -221,6 +226,7 @@ class DeviceFiles implements Files {
     this.#reconciler?.soon()
     void this.#lostGrants?.checkIfDue()
     this.#deletions.checkWatched()
+    this.#unseenDrops?.wake()
     this.#sender.wake()
   }
 
@@ -323,12 +329,12 @@ class DeviceFiles implements Files {
    * Brings the state of the unsent files up to date before a sign-out. It reads the rows again,
    * because another tab may have added a file. The message `'changed'` clears the last failure of
    * an upload, which may be out of date, and wakes the sender. Last it looks for sent files that
-   * the server has lost in a restore.
+   * the server has lost in a restore, and reports the dropped files, whose notes the sign-out deletes.
    */
   async #refreshUnsent(): Promise<void> {
     await this.#rows.reread().catch(() => {})
     this.#announce({ kind: 'changed' })
-    await this.#reconciler?.findAllLost()
+    await Promise.all([this.#reconciler?.findAllLost(), this.#unseenDrops?.settle()])
   }
 
   /** Looks for lost files before a sign-out without a peer, with a timeout for a silent handler. */
@@ -380,7 +386,7 @@ class DeviceFiles implements Files {
     // arrives.
     if (this.#isForgotten || this.#peer?.stopped().snapshot()?.details['isForgotten'] === true)
       this.#forgotten.abort()
-    await Promise.all([this.#sender.ended, this.#fetcher.ended()])
+    await Promise.all([this.#sender.ended, this.#fetcher.ended(), this.#unseenDrops?.stored()])
     this.#device.close()
   }
 
@@ -417,6 +423,7 @@ class DeviceFiles implements Files {
     this.#outcomes.rowChanged(before, after)
     if (isDeleting(before) !== isDeleting(after)) this.#deletions.changed(path)
     const isOrWasUnsent = before?.isSent === false || after?.isSent === false
+    if (isOrWasUnsent || after?.kind === 'note') this.#unseenDrops?.wake()
     if (this.#isRefreshDue || !isOrWasUnsent) return
     // Many rows can change at once, so the list is rebuilt once, in a microtask.
     this.#isRefreshDue = true

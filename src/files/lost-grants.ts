@@ -6,7 +6,7 @@
  * user who has logged in since. A *row* is the device's metadata of one file, and the *catalog* is
  * the client that asks the handler about a file.
  */
-import { diskError, isDelete, type TabMessage, type Row } from './device.ts'
+import { diskError, type TabMessage, type Row } from './device.ts'
 import type { RowCache } from './row-cache.ts'
 import { groupOf, userOf } from './reference.ts'
 import type { Catalog, FileState } from './remote.ts'
@@ -22,9 +22,10 @@ export interface LostGrantsDependencies {
  * True for a row that only caches bytes. A row that is not sent yet is the user's work, and stays.
  * So does the row of a delete, and that of a file which the user has copied without having its
  * bytes (`'copy'`). Those two cache nothing, and the device needs them to repeat the operation if
- * the server is restored from a backup.
+ * the server is restored from a backup. A note caches nothing either.
  */
-const isDroppable = (row: Row): boolean => row.isSent && row.kind !== 'copy' && !isDelete(row)
+const isDroppable = (row: Row): boolean =>
+  row.isSent && (row.kind === undefined || row.kind === 'part')
 /** The path of a row's file. The row of a download's part is named `PATH@OFFSET`. */
 const fileOf = ({ path }: Row): string => path.split('@')[0] ?? path
 

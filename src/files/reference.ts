@@ -3,7 +3,7 @@
  * which files are stored. A path is `USER/GROUP/ID`, in which the user and the group are escaped as
  * *segments*. A *group* is the unit of access, such as one board.
  */
-import { fromHex, toHex } from '../dynamo/core/bytes/bytes.ts'
+import { fromHex, toHex, toMapKey } from '../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../dynamo/core/errors.ts'
 import { keyBytesMax } from '../dynamo/core/limits.ts'
@@ -124,6 +124,15 @@ export function* referencesIn(value: unknown): Iterable<Pick<FileReference, 'pat
   if (typeof path === 'string' && isPath(path) && isHash(hash)) yield { ...value, path, hash }
   else for (const part of Object.values(value)) yield* referencesIn(part)
 }
+
+/**
+ * The paths of the references in a stored value. The bytes are searched, since the reader may be
+ * unable to decode them. A data type stores a reference as JSON within JSON, with escaped quotes.
+ */
+export const pathsInBytes = (value: Uint8Array): string[] =>
+  Array.from(toMapKey(value).matchAll(/"path\\*":\\*"([\w/-]+)/g), ([, path = '']) => path).filter(
+    isPath
+  )
 
 export function checkedPath(file: unknown): string {
   const { path } = Object(file) as { path?: unknown }

@@ -57,6 +57,10 @@ export interface Catalog {
    */
   copy(row: Row, ended: AbortSignal): Promise<FileState>
   delete(path: string, ended: AbortSignal): Promise<FileState>
+  /** True if this device's user has added the file. */
+  isOwn(path: string): boolean
+  /** Tells that an entry of `list` has had this own file, and has it no more (`unseen-drops.ts`). */
+  reportDrop(path: string, list: string, ended: AbortSignal): Promise<void>
   /** Frees the reserved space of an unfinished upload at once. The remote does so later anyway. */
   abandon(path: string, ended: AbortSignal): void
   /** The URL from which a browser can load the file by itself. */

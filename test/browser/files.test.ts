@@ -3,9 +3,9 @@ import { deleteDB, openDB } from 'idb'
 import { createElement } from 'react'
 import { createRoot } from 'react-dom/client'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { createPeer } from '../../src/entry/browser.ts'
+import { createPeer, record, register } from '../../src/entry/browser.ts'
 import { useFile, type ShownFile } from '../../src/entry/files-react.ts'
-import { openFiles, type Files } from '../../src/entry/files.ts'
+import { openFiles, type FileReference, type Files } from '../../src/entry/files.ts'
 import { until } from '../setup/until.ts'
 
 async function open(storage: string): Promise<Files> {
@@ -202,4 +202,36 @@ test('a page with a peer cannot open files that its sign-out would miss', async 
   const apart = await open(options.storage)
   expect(peer.parts().snapshot()).toEqual([])
   await apart.forget()
+})
+
+test('a tab reports the file that another tab has attached, and that it has replaced', async () => {
+  const storage = crypto.randomUUID()
+  const reports: string[] = []
+  const { fetch: realFetch } = globalThis
+  let isOnline = false
+  // This handler has each file, and has no other effect.
+  vi.stubGlobal('fetch', async (...request: Parameters<typeof fetch>) => {
+    const [url] = request
+    if (typeof url !== 'string' || !url.startsWith('/files/')) return realFetch(...request)
+    if (!isOnline) throw new Error('offline')
+    if (url.includes('droppedFrom=tasks')) reports.push(url)
+    return Response.json({ isStored: true })
+  })
+  onTestFinished(() => void vi.unstubAllGlobals())
+  const openTab = async () => {
+    const peer = await createPeer({ cluster: 'photos', storage })
+    const files = await openFiles({ storage, url: '/files', user: 'ada', peer })
+    const close = () => Promise.all([files.close(), peer.stop()])
+    onTestFinished(async () => void (await close()))
+    const of = record({ scan: register<FileReference | null>(null) })
+    return { files, tasks: peer.collection('tasks', { of }), close }
+  }
+  const [leader, follower] = [await openTab(), await openTab()]
+  const scan = await follower.files.add('tasks', new Blob(['wrong']))
+  await follower.tasks.put('1', { scan })
+  await follower.close()
+  await leader.tasks.put('1', { scan: null })
+  isOnline = true
+  dispatchEvent(new Event('online'))
+  await until(() => reports.some(url => url.includes(scan.path)))
 })

@@ -187,6 +187,12 @@ const exceptions: readonly Exception[] = [
     ]
   },
   {
+    reason:
+      "Files follow the values that their peer writes, which costs a page's first script nothing.",
+    from: ['files'],
+    to: ['store/peer/own-values.ts']
+  },
+  {
     reason: 'In a browser, indexes have a database beside that of their peer, which deletes it.',
     from: ['indexes'],
     to: [

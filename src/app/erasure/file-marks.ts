@@ -1,7 +1,8 @@
 /**
  * The *marks* by which a file gets into the trash (`file-trash.ts`), and the capture that makes one
  * for each file that a write *drops*: the entry had its reference before, and has it no more. Such a
- * mark shares the commit of the write. A file that no stored entry has named never gets one.
+ * mark shares the commit of the write. A device reports the drops that no server has seen
+ * (`files/unseen-drops.ts`). A file that no entry has named never gets a mark.
  */
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
@@ -11,7 +12,7 @@ import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { isAtHand } from '../../dynamo/core/versions/record-values.ts'
 import { maximalSiblings, type StoredRecord } from '../../dynamo/core/versions/record.ts'
 import type { AcceptedWrite, CompanionWrite, WriteCapture } from '../../dynamo/core/write-check.ts'
-import { groupOf, isPath, nameOf, userOf } from '../../files/reference.ts'
+import { groupOf, nameOf, pathsInBytes, userOf } from '../../files/reference.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { isSameData } from '../../store/support/same-data.ts'
@@ -44,22 +45,12 @@ const markLifeMs = 365 * 86_400_000
  * write, and for each user as her deletes of files are. A file beyond a limit stays.
  */
 const marksMax = { ofWrite: 1024, ofUser: 10_000, everyMs: 3_600_000, users: 4096 } as const
-/**
- * The bytes are searched, since this server's model may be unable to decode the entry. A data type
- * stores a reference as JSON within JSON, so its quotes are escaped.
- */
-const referencePattern = /"path\\*":\\*"([\w/-]+)/g
-
-const textsOf = (record: StoredRecord): readonly string[] =>
-  maximalSiblings(record)
-    .filter(isAtHand)
-    .flatMap(({ value }) => (value === undefined ? [] : [toMapKey(value)]))
 
 const pathsIn = (record: StoredRecord): ReadonlySet<string> =>
   new Set(
-    textsOf(record).flatMap(text =>
-      Array.from(text.matchAll(referencePattern), ([, path = '']) => path).filter(isPath)
-    )
+    maximalSiblings(record)
+      .filter(isAtHand)
+      .flatMap(({ value }) => (value === undefined ? [] : pathsInBytes(value)))
   )
 
 const listOf = (key: Uint8Array): string => textOf(partsOf(key)?.[0] ?? new Uint8Array()) ?? ''

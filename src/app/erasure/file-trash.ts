@@ -14,6 +14,7 @@ import type { RangeResult } from '../../store/api/requests.ts'
 import { realEnvironment } from '../../store/support/environment.ts'
 import { groupedBy } from '../../store/support/grouped-by.ts'
 import { pause } from '../../store/support/pause.ts'
+import { isSameData } from '../../store/support/same-data.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import type { FilesHandler } from '../files/server/handler.ts'
 import type { FilesHandlerOptions } from '../files/server/options.ts'
@@ -81,9 +82,23 @@ export class FileTrash implements Trash {
     return ownerOfFile(this.#dependencies.collections, path) !== undefined
   }
 
-  async add(path: string): Promise<void> {
-    const mark: Mark = { path, deletedAt: Math.ceil(realEnvironment.wallMs()) }
-    await this.#dependencies.peer.update([marksList, markIdOf(path)], () => JSON.stringify(mark))
+  add(path: string): Promise<void> {
+    return this.#mark(markIdOf(path), { path })
+  }
+
+  /** As for a write that a server sees, only an entry of the file's own team or user drops it. */
+  async addDropped(path: string, list: string): Promise<boolean> {
+    const { collections, mayDelete } = this.#dependencies
+    const owner = ownerOfList(collections, list)
+    if (mayDelete === 'nobody' || owner === undefined) return false
+    if (!isSameData(owner, ownerOfFile(collections, path))) return false
+    await this.#mark(`${markIdOf(path)}-device`, { path, droppedBy: 'edit' })
+    return true
+  }
+
+  async #mark(id: string, fields: Omit<Mark, 'deletedAt'>): Promise<void> {
+    const mark: Mark = { ...fields, deletedAt: Math.ceil(realEnvironment.wallMs()) }
+    await this.#dependencies.peer.update([marksList, id], () => JSON.stringify(mark))
   }
 
   async pathsOf(user: string): Promise<readonly string[]> {

@@ -16,7 +16,7 @@ import { isRedirectedAway } from './responses.ts'
 import { mediaTypeOf, shortText } from '../../store/support/responses.ts'
 import { diskError, partBytesMax, type Device, type Row, type Upload } from '../../files/device.ts'
 import { hashOf } from '../../files/chunks.ts'
-import { fileUrl, segmentOfUser, type FileReference } from '../../files/reference.ts'
+import { fileUrl, segmentOfUser, userOf, type FileReference } from '../../files/reference.ts'
 import type {
   Catalog,
   FileRange,
@@ -117,6 +117,16 @@ export class HandlerRemote implements Remote, Catalog {
     const state = await this.#requestPlan('DELETE', this.#urlOf(path), ended)
     if (state.isDeleted !== true) throw foreignAnswer(200)
     return state
+  }
+
+  isOwn(path: string): boolean {
+    return userOf(path) === segmentOfUser(this.#options.user)
+  }
+
+  /** A handler of 0.10.0 takes this request for `stateForUser`, and so changes nothing. */
+  async reportDrop(path: string, list: string, ended: AbortSignal): Promise<void> {
+    const query = `state&user=${userOf(path)}&droppedFrom=${encodeURIComponent(list)}`
+    await this.#requestPlan('POST', `${this.#urlOf(path)}?${query}`, ended)
   }
 
   abandon(path: string, ended: AbortSignal): void {

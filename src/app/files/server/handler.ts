@@ -170,7 +170,10 @@ export function filesHandler<Extra = void>(
     const isAboutUpload = query.has('upload')
     if (method === 'DELETE' && !isAboutUpload) return remove(target, caller)
     const group = utf8(target.group)
-    if (method === 'POST' && query.has('state')) return Response.json(await stateOf(target, caller))
+    if (method === 'POST' && query.has('state')) {
+      if (query.has('droppedFrom')) await trashDropped(target, caller)
+      return Response.json(await stateOf(target, caller))
+    }
     if (method === 'GET' || (method === 'HEAD' && !isAboutUpload)) {
       mustGrantKey(caller, group, 'read')
       return downloads.forDevice(request, path, caller.user, query.has('proxy'))
@@ -268,6 +271,19 @@ export function filesHandler<Extra = void>(
       throw new StoreError('ERR_FORBIDDEN', 'This user may delete only own files in that group.')
     const allowed = mayDelete === 'nobody' ? 'the server' : 'the user who added a file'
     throw new StoreError('ERR_FORBIDDEN', `Only ${allowed} may delete it. See mayDelete.`)
+  }
+
+  /**
+   * Puts a file into the trash that an entry has dropped on its user's device, unseen by any server.
+   * Without a trash, or without her right to add the file, it stays, and she need not hear of that.
+   */
+  async function trashDropped({ path, group, query }: Target, caller: Login): Promise<void> {
+    if (!isCaller(caller, userOf(path)))
+      throw new StoreError('ERR_FORBIDDEN', 'Another user has added this file.')
+    const { trash } = files.usage
+    if (trash === undefined || !grantsAdding(caller.grants, utf8(group))) return
+    countDelete(caller.user)
+    if (await trash.addDropped(path, query.get('droppedFrom') ?? '')) files.usage.trashed(path)
   }
 
   function countDelete(user: string): void {

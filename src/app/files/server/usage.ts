@@ -58,6 +58,8 @@ export interface TeamQuotas {
 export interface Trash {
   takes(path: string): boolean
   add(path: string): Promise<void>
+  /** Takes a file that an entry of `list` has dropped on a device. Resolves to false if it stays. */
+  addDropped(path: string, list: string): Promise<boolean>
   /** The files of a user, who is named as in the first segment of their paths. */
   pathsOf(user: string): Promise<readonly string[]>
   /** Deletes the user's files that no entry refers to, without waiting any longer. */

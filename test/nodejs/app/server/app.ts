@@ -53,9 +53,10 @@ export async function listening(server: Server = createServer((_, answer) => ans
 
 /** Returns a function that opens the page again in the same browser. It names no cluster. */
 export async function browserAt(
-  url: string
+  url: string,
+  profile?: string
 ): Promise<(logOut?: () => unknown) => Promise<Session>> {
-  const [folder, stored] = [await temporaryFolder(), new Map<string, string>()]
+  const [folder, stored] = [profile ?? (await temporaryFolder()), new Map<string, string>()]
   vi.stubGlobal('addEventListener', () => {})
   vi.stubGlobal('localStorage', {
     getItem: (name: string) => stored.get(name) ?? null,
