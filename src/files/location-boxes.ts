@@ -3,7 +3,8 @@
  * with a length and a type of four letters. Only their headers and the metadata are read.
  */
 import { toHex } from '../dynamo/core/bytes/bytes.ts'
-import { blankPosition } from './location-tags.ts'
+import { chunkBytes } from './chunks.ts'
+import { blankJpegsIn, blankPosition } from './location-tags.ts'
 import { latin1, viewOf, type PatchedBlob, type Span } from './patched-blob.ts'
 
 interface Box {
@@ -24,7 +25,7 @@ const POSITION_KEY = /(?<=^|\.)location(?=$|[.-])/
 /** Handles the boxes from `start` on. A photo is a file that has *items*, as a HEIC has. */
 export async function blankBoxes(file: PatchedBlob, start: number): Promise<{ isPhoto: boolean }> {
   let isPhoto = false
-  const visit = async (boxes: readonly Box[], depth: number): Promise<void> => {
+  const visit = async (boxes: readonly Box[], depth: number, parent = ''): Promise<void> => {
     for (const { type, start: boxStart, content } of boxes) {
       const [from, to] = content
       if (positionTypes.has(type) && depth > 0) {
@@ -41,7 +42,10 @@ export async function blankBoxes(file: PatchedBlob, start: number): Promise<{ is
           await blankKeys(file, inner)
           if (await blankItems(file, inner)) isPhoto = true
         }
-        await visit(inner, depth + 1)
+        await visit(inner, depth + 1, type)
+      } else if (parent === 'udta' || parent === 'ilst') {
+        // A video's cover is a JPEG, and so is the thumbnail that a camera puts into a box of its own.
+        await file.edit([[from, Math.min(to, from + chunkBytes)]], blankJpegsIn)
       }
     }
   }

@@ -5,25 +5,49 @@
 import { chunkBytes } from './chunks.ts'
 import { latin1, viewOf, type Span } from './patched-blob.ts'
 
-/** The marker `FF E1`, and then the segment's length, which counts itself but not the marker. */
+/** A marker such as `FF E1`, and then the segment's length, which counts itself but not the marker. */
 const headerBytes = 4
 export const segmentBytesMax: number = 2 + 0xffff
-/** One more byte follows, which is usually 0. */
-const exifSignature = 'Exif\0'
-const exifHeaderBytes = 6
-/** The signatures of XMP, and of the segments in which a long XMP goes on, both begin like this. */
-const xmpSignature = 'http://ns.adobe.com/x'
+/** What a segment begins with, and how many bytes come before its metadata. */
+const kinds = {
+  // One more byte follows the signature, which is usually 0.
+  exif: { signature: 'Exif\0', bytes: 6 },
+  xmp: { signature: 'http://ns.adobe.com/xap/', bytes: 29 },
+  // The signature is followed by a digest, the length of the whole, and the offset of this part.
+  extendedXmp: { signature: 'http://ns.adobe.com/xmp/', bytes: 75 },
+  photoshop: { signature: 'Photoshop 3.0\0', bytes: 14 }
+} as const
+type Kind = (typeof kinds)[keyof typeof kinds]
 
-/** Yields the content of each segment of Exif or XMP that begins in this chunk. */
-export function* segmentsIn(chunk: Uint8Array, start: number): Generator<Span> {
+export interface Segment {
+  readonly kind: Kind
+  readonly start: number
+  readonly metadata: Span
+  /** True if it may have the rest of the segment before it. */
+  readonly continues: boolean
+  /** Its place among the parts of extended XMP, which may come in any order. */
+  readonly rank: number
+}
+
+/** Yields each segment of metadata that begins in this chunk, with `base` added to its offsets. */
+export function* segmentsIn(chunk: Uint8Array, start = 0, base = 0): Generator<Segment> {
   for (let at = chunk.indexOf(0xff, start); at >= 0 && at < chunkBytes;) {
     let next = at + 1
-    if (chunk[at + 1] === 0xe1) {
+    if (chunk[at + 1] === 0xe1 || chunk[at + 1] === 0xed) {
       // A file may be cut off inside a segment, behind its position.
       const length = (chunk[at + 2] ?? 0) * 256 + (chunk[at + 3] ?? 0)
       const end = Math.min(at + 2 + length, chunk.length)
-      if (kindOf(chunk.subarray(at + headerBytes, end)) !== undefined) {
-        yield [at + headerBytes, end]
+      const kind = kindOf(chunk.subarray(at + headerBytes, end))
+      if (kind !== undefined) {
+        const from = at + headerBytes + kind.bytes
+        const head = latin1(chunk.subarray(from, from + 4))
+        yield {
+          kind,
+          start: base + at,
+          metadata: [base + from, base + end],
+          continues: kind === kinds.exif ? !/^(?:II\*\0|MM\0\*)/.test(head) : kind !== kinds.xmp,
+          rank: kind === kinds.extendedXmp ? viewOf(chunk).getUint32(from - 4) : 0
+        }
         next = end
       }
     }
@@ -31,27 +55,52 @@ export function* segmentsIn(chunk: Uint8Array, start: number): Generator<Span> {
   }
 }
 
-function kindOf(segment: Uint8Array): 'exif' | 'xmp' | undefined {
-  const head = latin1(segment.subarray(0, xmpSignature.length))
-  if (head.startsWith(exifSignature)) return 'exif'
-  return head === xmpSignature ? 'xmp' : undefined
+function kindOf(segment: Uint8Array): Kind | undefined {
+  const head = latin1(segment.subarray(0, 32))
+  return Object.values(kinds).find(
+    ({ signature, bytes }) => head.startsWith(signature) && segment.length > bytes
+  )
 }
 
 /**
- * Overwrites the position in a block of Exif or XMP, with zeros or with spaces. The block may begin
- * with the signature of a JPEG's segment, which some programs also write into other formats.
+ * Overwrites the position in a block of Exif, XMP or Photoshop's resources, with zeros or with spaces.
+ * The block may begin with the signature of a JPEG's segment, which some programs also write into
+ * other formats.
  */
-export function blankPosition(block: Uint8Array, isThumbnails = false): void {
-  const kind = kindOf(block)
-  const content = kind === 'exif' ? block.subarray(exifHeaderBytes) : block
+export function blankPosition(block: Uint8Array): void {
+  const content = kindOf(block) === kinds.exif ? block.subarray(kinds.exif.bytes) : block
+  blankTags(content)
+  // Exif can hold a thumbnail, and the XMP of a portrait has the photo without its blur, in Base64.
+  blankJpegsIn(content)
+  for (const { index, 0: text } of latin1(content).matchAll(JPEG_IN_BASE64)) {
+    const jpeg = Uint8Array.from(atob(text), letter => letter.charCodeAt(0))
+    blankJpegsIn(jpeg)
+    const letters = Array.from(jpeg, byte => String.fromCharCode(byte)).join('')
+    new TextEncoder().encodeInto(btoa(letters), content.subarray(index))
+  }
+}
+
+/** The first 192 KiB, which have the metadata. */
+const JPEG_IN_BASE64 = /(?<=["'>])\/9j\/(?:[A-Za-z\d+/]{4}){0,65535}/g
+
+/** Overwrites the position of each JPEG that lies somewhere in these bytes. */
+export function blankJpegsIn(bytes: Uint8Array): void {
+  for (const { metadata } of segmentsIn(bytes)) blankTags(bytes.subarray(...metadata))
+}
+
+/** The id of Photoshop's resource with Exif, and an empty name. Its length follows. */
+const exifResource = '8BIM\x04\x22\0\0'
+
+function blankTags(block: Uint8Array): void {
+  const text = latin1(block)
+  const tiffs = [block]
+  const copyAt = text.indexOf(exifResource) + 12
+  if (copyAt >= 12 && copyAt < block.length)
+    tiffs.push(block.subarray(copyAt, copyAt + viewOf(block).getUint32(copyAt - 4)))
+  for (const tiff of tiffs) for (const span of positionInExif(tiff)) tiff.fill(0, ...span)
   // Exif can hold XMP too.
-  const inXmp = positionInXmp(content)
-  const inExif = positionInExif(content)
-  for (const [start, end] of inXmp) content.fill(0x20, start, end)
-  for (const [start, end] of inExif) content.fill(0, start, end)
-  // Exif can hold a thumbnail, which is a JPEG with segments of its own.
-  if (kind !== 'xmp' && !isThumbnails)
-    for (const [from, to] of segmentsIn(content, 0)) blankPosition(content.subarray(from, to), true)
+  for (const { index, 0: found } of text.matchAll(POSITION))
+    block.fill(0x20, index, index + found.length)
 }
 
 const entryBytes = 12
@@ -98,16 +147,10 @@ function positionInExif(tiff: Uint8Array): Span[] {
 }
 
 /** Such as `exif:GPSLatitude`, a drone's `drone-dji:Latitude`, or `dwc:decimalLatitude`. */
-const propertyName = String.raw`(?!xmlns:)(?:[\w.-]{1,64}:)?(?:gps\w*|(?:decimal)?(?:latitude|longitude))`
+const propertyName = String.raw`(?!xmlns:)(?:[\w.-]{1,64}:)?(?:gps\w*|(?:decimal|verbatim)?(?:latitude|longitude)|verbatimCoordinates)`
+export const POSITION_NAME: RegExp = new RegExp(`^${propertyName}$`, 'i')
 /** XMP may write a property as an attribute or as an element. */
 const POSITION = new RegExp(
   String.raw`\s${propertyName}\s*=\s*(?:"[^"<]*"|'[^'<]*')|<(${propertyName})(?:\s[^<>]*)?(?<!/)>[^]{0,512}?</\1\s*>`,
   'gi'
 )
-
-function positionInXmp(xmp: Uint8Array): Span[] {
-  return Array.from(latin1(xmp).matchAll(POSITION), ({ index, 0: found }) => [
-    index,
-    index + found.length
-  ])
-}

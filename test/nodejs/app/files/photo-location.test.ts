@@ -65,7 +65,8 @@ test.each([
   '<exif:GPSLatitude rdf:parseType="Resource"><rdf:value>48.858</rdf:value></exif:GPSLatitude>',
   '<exif:GPSLatitude><![CDATA[48.858]]></exif:GPSLatitude>',
   '<GPSLatitude xmlns="http://ns.adobe.com/exif/1.0/">48.858</GPSLatitude>',
-  ' dwc:decimalLatitude="48.858"'
+  ' dwc:decimalLatitude="48.858"',
+  ' dwc:verbatimCoordinates="48.858 2.294"'
 ])('XMP loses a position that is written as %s', async property => {
   const around = (text: string) => segmentOf('http://ns.adobe.com/xap/1.0/\0<a>', text, '</a>')
   expect(await blanked(around(property))).toEqual(around(' '.repeat(property.length)))
