@@ -45,15 +45,15 @@ export interface SignedPart {
   readonly bytes: number
 }
 
-export const tusHeaders = {
-  'tus-resumable': '1.0.0',
-  'content-type': 'application/offset+octet-stream'
-} as const
 /**
- * A file is not sent with its own media type. If that were JSON, for example, a middleware such as
- * `express.json` would consume the body before the handler could read it.
+ * Every upload to the handler has the media type of tus, which no body parser takes by default. A
+ * middleware would otherwise consume the body before the handler could read it: `express.json` a
+ * file that is sent as JSON, and `express.raw` one that is sent as `application/octet-stream`.
  */
-const plainHeaders = { 'content-type': 'application/octet-stream' }
+const handlerHeaders = { 'content-type': 'application/offset+octet-stream' } as const
+export const tusHeaders = { 'tus-resumable': '1.0.0', ...handlerHeaders } as const
+/** A bucket stores the media type, and must never serve a file as a page. */
+const bucketHeaders = { 'content-type': 'application/octet-stream' }
 
 /** The three ways of an upload's request, each with the reader of its errors. */
 const errorsOfPut = { handler: errorOf, bucket: errorOfS3, 'bucket by handler': errorOfProxied }
@@ -324,8 +324,8 @@ export class HandlerRemote implements Remote, Catalog {
       const body = blob.slice(offset, offset + bytes)
       return this.#fallback.run(isProxied =>
         isProxied
-          ? put('bucket by handler', `${handlerUrl}&proxy=${offset}`, body, plainHeaders)
-          : put('bucket', url, body, { ...plan.headers, ...plainHeaders })
+          ? put('bucket by handler', `${handlerUrl}&proxy=${offset}`, body, handlerHeaders)
+          : put('bucket', url, body, { ...plan.headers, ...bucketHeaders })
       )
     }
 
@@ -334,12 +334,12 @@ export class HandlerRemote implements Remote, Catalog {
     if (plan.url !== undefined)
       return void (await putToBucket({ url: plan.url, offset: 0, bytes: blob.size }))
     if (plan.offset === undefined)
-      return void (await put('handler', handlerUrl, blob, plainHeaders))
+      return void (await put('handler', handlerUrl, blob, handlerHeaders))
     do {
       const part = blob.slice(sent, sent + this.#nextPartBytes())
       const isWhole = part.size === blob.size
       const headers = isWhole
-        ? plainHeaders
+        ? handlerHeaders
         : { ...tusHeaders, 'x-http-method-override': 'PATCH', 'upload-offset': `${sent}` }
       const status = await put('handler', handlerUrl, part, headers).catch((error: unknown) =>
         this.#shrinkPartsOrThrow(error, part.size)

@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { globSync, mkdirSync, openAsBlob, rmSync, truncateSync, writeFileSync } from 'node:fs'
 import type { ServerResponse } from 'node:http'
 import { join } from 'node:path'
+import express from 'express'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { s3Storage } from '../../../../src/entry/files-server.ts'
 import { until } from '../../../setup/until.ts'
@@ -146,7 +147,21 @@ test("a fault of the server's disk is reported there, and the file arrives by it
   expect([errors.length, stored().length]).toEqual([1, 1])
 })
 
-test('a body parser before the handler is named, and the file arrives once it is gone', async () => {
+test.each(['raw', 'json', 'text', 'urlencoded'] as const)(
+  'a file arrives past express.%s before the handler',
+  async parser => {
+    const errors: unknown[] = []
+    const { state, open, stored } = await serve({ onError: error => void errors.push(error) })
+    state.before = express[parser]()
+    const ada = await open('ada')
+    await ada.add('board:1', blobOf(10))
+    await until(() => errors.length > 0 || stored().length > 0)
+    expect(errors).toEqual([])
+    await sent(ada)
+  }
+)
+
+test('a parser of all bodies before the handler is named, and the file arrives once it is gone', async () => {
   const errors: unknown[] = []
   const { state, open, stored } = await serve({ onError: error => void errors.push(error) })
   state.before = (request, _response, next) => {
@@ -189,5 +204,8 @@ test('a recording keeps its type, and travels as plain bytes', async () => {
   const ada = await open('ada')
   const memo = await ada.add('board:1', blobOf(10, 'audio/webm;codecs=opus'))
   await sent(ada)
-  expect([(await ada.get(memo)).type, types]).toEqual(['audio/webm', ['application/octet-stream']])
+  expect([(await ada.get(memo)).type, types]).toEqual([
+    'audio/webm',
+    ['application/offset+octet-stream']
+  ])
 })
