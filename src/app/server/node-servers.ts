@@ -2,7 +2,8 @@
  * Intercepts dynamesh's requests and WebSockets on servers of `node:http`, which go on serving
  * everything else. A server becomes known in one of two ways:
  *
- * - The app calls `attach`. Its server's requests and WebSockets are then both intercepted.
+ * - The app calls `attach`. Its server's requests and WebSockets are then both intercepted,
+ *   and so are those of its twin on the other address of `localhost` (`isTwin`).
  * - A framework hides its server, and passes requests to the app's route. That server is found when
  *   it sends one of dynamesh's answers (`findServerOf`), and only its WebSockets are intercepted.
  */
@@ -21,6 +22,7 @@ export interface Handlers {
   readonly stop: () => Promise<void>
 }
 
+const startedRequests = 'http.server.request.start'
 const finishedResponses = 'http.server.response.finish'
 
 export class NodeServers {
@@ -30,6 +32,8 @@ export class NodeServers {
    * WebSockets.
    */
   readonly #takesRequests = new WeakMap<Server, boolean>()
+  /** The attached servers, by each of their listeners for `request`, which a twin shares. */
+  readonly #attachedByListener = new WeakMap<object, Server>()
   readonly #sockets = new Set<Duplex>()
   /** The open servers of frameworks, which were found by their requests. */
   readonly #frameworkServers = new Set<Server>()
@@ -43,6 +47,7 @@ export class NodeServers {
 
   constructor(handlers: Handlers) {
     this.#handlers = handlers
+    subscribe(startedRequests, this.#onRequestStarted)
     subscribe(finishedResponses, this.#onResponseFinished)
   }
 
@@ -50,6 +55,8 @@ export class NodeServers {
     this.#intercept(server)
     this.#takesRequests.set(server, true)
     this.#frameworkServers.delete(server)
+    for (const listener of server.listeners('request'))
+      this.#attachedByListener.set(listener, server)
   }
 
   /**
@@ -65,8 +72,19 @@ export class NodeServers {
 
   close(): void {
     this.#isClosed = true
+    unsubscribe(startedRequests, this.#onRequestStarted)
     unsubscribe(finishedResponses, this.#onResponseFinished)
     for (const socket of this.#sockets) socket.destroy()
+  }
+
+  /** Called before any server in this process emits a request, so a twin misses none. */
+  readonly #onRequestStarted = (message: unknown): void => {
+    const { request, server } = message as { request: IncomingMessage; server: Server }
+    if (this.#takesRequests.has(server) || !this.#handlers.isOwnPath(pathOf(request))) return
+    for (const listener of server.listeners('request')) {
+      const attached = this.#attachedByListener.get(listener)
+      if (attached !== undefined && isTwin(server, attached)) return this.attach(server)
+    }
   }
 
   /**
@@ -167,6 +185,22 @@ export class NodeServers {
     }
     this.#handlers.webSocket(request, socket, head)
   }
+}
+
+/**
+ * Whether two servers with the same routes are the two halves of one port of `localhost`. Without a
+ * host, Fastify makes one server for `::1` and one for `127.0.0.1`, and `app.server` is only the
+ * first. A server on any other address or port is no twin: Ada may keep dynamesh off it on purpose.
+ */
+function isTwin(server: Server, attached: Server): boolean {
+  const port = localhostPortOf(server)
+  return port !== undefined && port === localhostPortOf(attached)
+}
+
+function localhostPortOf(server: Server): number | undefined {
+  const bound = server.address()
+  if (bound === null || typeof bound === 'string') return undefined
+  return bound.address === '127.0.0.1' || bound.address === '::1' ? bound.port : undefined
 }
 
 /**

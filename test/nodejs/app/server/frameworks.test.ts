@@ -1,7 +1,7 @@
 /** The guide's lines for `node:http`, Express, Hono and Fastify, each with a device that edits and uploads. */
 import { once } from 'node:events'
 import { symlink, writeFile } from 'node:fs/promises'
-import { createServer, type Server } from 'node:http'
+import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { createElement, type FunctionComponent } from 'react'
@@ -66,9 +66,27 @@ async function printedApp(file: string) {
   return { mesh, url: `http://127.0.0.1:${(server.address() as AddressInfo).port}` }
 }
 
-test('the lines for Fastify name a host, so that it makes one server', () => {
-  const { text } = readmeBlocks().find(({ file }) => file === 'server-fastify.js') ?? {}
-  expect(text).toContain("host: '127.0.0.1'")
+test('attach covers the twin that Fastify makes for localhost, and no other server', async () => {
+  const { mesh } = await backEnd()
+  const routes: RequestListener = (_request, response) => response.writeHead(404).end()
+  const otherRoutes: RequestListener = (_request, response) => response.writeHead(404).end()
+  const attached = await listening(createServer(routes))
+  mesh.attach(attached.server)
+  const healthAt = async (listener: RequestListener, port: number, host = '::1') => {
+    const server = createServer(listener)
+    await once(server.listen(port, host), 'listening')
+    const url = `http://${host === '::1' ? '[::1]' : host}:${(server.address() as AddressInfo).port}/mesh/health`
+    const { status } = await fetch(url, { headers: { connection: 'close' } })
+    await once(server.close(), 'close')
+    return status
+  }
+
+  expect({
+    twin: await healthAt(routes, attached.port),
+    otherRoutes: await healthAt(otherRoutes, attached.port),
+    otherPort: await healthAt(routes, 0),
+    otherAddress: await healthAt(routes, attached.port, '127.0.0.2')
+  }).toEqual({ twin: 200, otherRoutes: 404, otherPort: 404, otherAddress: 404 })
 })
 
 test.each(['http', 'express', 'express-login', 'hono', 'fastify'])(
