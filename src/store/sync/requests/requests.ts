@@ -27,6 +27,7 @@ import {
   type CheckedRequestOptions,
   type TabCall
 } from '../../engine/input/options.ts'
+import { withFirstAnswer } from './first-answer.ts'
 import { Ranges } from './ranges.ts'
 import type { Reads } from './reads.ts'
 import { rangeError } from './results.ts'
@@ -105,7 +106,13 @@ export class Requests {
     this.#admit(request)
     this.#run.calls.began()
     try {
-      return readResult(this.#run, key, await this.#reads.read(key, request), request)
+      const reading = await withFirstAnswer(
+        this.#run,
+        request,
+        asked => this.#reads.read(key, asked),
+        ({ status }) => status === 'ok'
+      )
+      return readResult(this.#run, key, reading, request)
     } finally {
       this.#run.calls.ended()
     }
@@ -115,7 +122,12 @@ export class Requests {
     this.#admit(request)
     this.#run.calls.began()
     try {
-      const reading = await this.#ranges.read(range, request)
+      const reading = await withFirstAnswer(
+        this.#run,
+        request,
+        asked => this.#ranges.read(range, asked),
+        ({ isWhole }) => isWhole
+      )
       const { status, replied, r, n } = reading
       if (status !== 'ok') throw rangeError(replied, r, n, mustBeMet(request, 'r'))
       return { ...rangeChange(this.#run, reading), replied, r, n }
