@@ -158,7 +158,8 @@ export interface PeerOptions {
    * unreachable. The write is handed off to its owners later. A new folder with `join` is a script,
    * and so not durable, unless it names `listen`, `announce`, `zone`, `weight` or `replicas: 'all'`.
    * So is a new folder with a group's invite, unless it names one of the first four. A folder stays
-   * what its first run has made it.
+   * what its first run has made it, unless it gets `join` after it has only run alone without these
+   * options. It is then a script, and hands its data to the servers.
    * @default true under Node.js, false in a browser, in a script and with storage 'memory'
    */
   readonly durable?: boolean | undefined

@@ -1,7 +1,8 @@
 /**
  * Tells a *script* with a folder from a server. Say that Ada's import joins her three servers once.
  * As a durable member it would own keys for ever, since no server is evicted for being away. So a
- * new folder that joins a ring is a device, unless the program describes a server.
+ * new folder that joins a ring is a device, unless the program describes a server. So is a folder
+ * that has only ever run alone, and then joins (`../disk/lone-folder.ts`).
  *
  * The same holds for a new folder in a group. If Ben's phone took Ada's import for a server, its
  * `sent()` would wait for that import for ever. A folder that is stored as durable stays so, since
@@ -20,6 +21,11 @@ export function namesItsKind(options: PeerOptions): boolean {
   return serverOptions.some(name => options[name] !== undefined)
 }
 
+/** For a peer that has not named its kind: true under Node.js, unless its storage is in memory. */
+export function hasFolder({ durable, storage }: CheckedPeerOptions): boolean {
+  return durable && typeof storage === 'string'
+}
+
 /**
  * The options of a peer that has not named its kind. `last` is its stored member record, by which a
  * folder stays what its first run has made it.
@@ -28,8 +34,7 @@ export function withScriptDefaults(
   options: CheckedPeerOptions,
   last: MemberRecord | undefined
 ): CheckedPeerOptions {
-  const hasFolder = options.durable && typeof options.storage === 'string'
-  if (!hasFolder) return options
+  if (!hasFolder(options)) return options
   if (isFullyReplicated(options)) {
     if (options.relays.length === 0) return options
     // A cluster with an authority is no group, and its full replicas are its servers.

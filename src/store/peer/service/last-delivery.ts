@@ -13,7 +13,7 @@ import type { StopOptions } from '../../api/device.ts'
 import type { DevicePart } from '../../api/parts.ts'
 import { isForgotten } from '../../engine/runtime/stop-reason.ts'
 import { pause } from '../../support/pause.ts'
-import { hasOnlyCopies, isAlone } from '../../sync/local/unsent.ts'
+import { hasOnlyCopies, isAlone, partitionsUnderWay } from '../../sync/local/unsent.ts'
 import { sum } from '../../sync/device/unsent-work.ts'
 import type { Lifecycle } from './lifecycle.ts'
 
@@ -116,9 +116,15 @@ export class LastDelivery {
       : run.options.timeoutMs
   }
 
-  /** The work that is worth waiting for. A call under way is about to add to the outbox. */
+  /**
+   * The work that is worth waiting for. A call under way is about to add to the outbox. The
+   * partitions count too, so that a long transfer shows its progress.
+   */
   #left(): number {
-    return this.#isLone ? 0 : this.#count().unsent + this.#peer.sync.underWay().length
+    const { run, sync } = this.#peer
+    return this.#isLone
+      ? 0
+      : this.#count().unsent + sync.underWay().length + partitionsUnderWay(run)
   }
 
   #count(): Loss {

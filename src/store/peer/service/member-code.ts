@@ -25,11 +25,15 @@ import { heldCall } from './held-call.ts'
 import { relabel } from './relabel.ts'
 import { resolveDuplicate } from './new-identity.ts'
 import { adoptEpochs, ownEpochs } from './own-epochs.ts'
+import { memberKind } from './member-kind.ts'
+import { firstTransferred } from './first-transfer.ts'
 import { mailboxRows } from './mailbox-rows.ts'
 
 const code = {
   MemberPeer,
   memberRole,
+  memberKind,
+  firstTransferred,
   chunksFrom,
   storedCopies,
   replicaBackup,

@@ -8,7 +8,6 @@
  */
 import { contextSeal } from '../../../dynamo/core/versions/context-token.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import type { MemberRecord } from '../../../dynamo/core/members/member-record.ts'
 import type { Identity } from '../../../dynamo/ports/identity.ts'
 import type { Storage } from '../../../dynamo/ports/storage.ts'
 import type { ProtocolEvent } from '../../../dynamo/protocol/machine/effect.ts'
@@ -35,13 +34,12 @@ import { LocalView } from '../../sync/local/local-view.ts'
 import { Outbox } from '../../sync/outbox/outbox.ts'
 import { Lifecycle, type Started } from './lifecycle.ts'
 import { checkPeerOptions, type CheckedPeerOptions } from '../../engine/input/options.ts'
-import { withKeptPlacement } from '../../engine/input/kept-placement.ts'
-import { namesItsKind, withScriptDefaults } from '../../engine/input/script-options.ts'
 import { addressCheck, sortAddresses } from '../../engine/input/usable-addresses.ts'
 import { PeerEventEmitter } from '../../engine/driver/peer-events.ts'
 import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { ClientPeer } from '../../../dynamo/protocol/roles/client-peer.ts'
 import type { MemberCode, PeerPlatform } from './member-code.ts'
+import type { Kind, Starting } from './member-kind.ts'
 import { Reads } from '../../sync/requests/reads.ts'
 import { rememberedJoin, remembersJoin } from '../../engine/disk/remembered-join.ts'
 import { rateLimitedLogger } from '../../engine/runtime/rate-limited-logger.ts'
@@ -143,8 +141,7 @@ async function startLifecycle(
     added: [],
     ticketSources,
     isTakeover,
-    namesItsKind: namesItsKind(options as PeerOptions),
-    namesWeight: (options as PeerOptions).weight !== undefined,
+    named: { ...(options as PeerOptions) },
     isFrozen: startsFrozen in (options as object),
     advanced
   }
@@ -231,19 +228,26 @@ async function startLifecycle(
  * - A new and empty member of a group waits for the copies of the others, and for the mailbox.
  * - A newcomer to a cluster with servers waits until it reaches enough owners.
  * - A peer that was the only owner waits to hear whether others have joined meanwhile.
+ *
+ * A page shows what it has and catches up later, but a script reads once. So a script also waits
+ * for what an earlier run has left unfinished: its group's first sync, or the transfer of its replica.
  */
 async function firstContact(
-  { run, hasMetOthers, mailboxes }: Started,
+  { run, hasMetOthers, mailboxes, memberCode }: Started,
   isNewcomer: boolean
 ): Promise<void> {
   const { protocol, options } = run
   if (protocol.isFullReplica || meetsAtRelays(options)) {
-    if (!hasMetOthers && protocol.keys === 0)
+    if ((!hasMetOthers && protocol.keys === 0) || (options.isScript && protocol.isPartlySynced))
       await Promise.all([firstCaughtUp(run), mailboxes?.firstDownloaded(options.timeoutMs)])
     // An empty step lets a newcomer find that her wait is over, before the app's first read.
     if (protocol.isNewcomer) run.driver.step(() => undefined)
-  } else if (isNewcomer) await firstReadable(run)
+    return
+  }
+  const untilMs = run.clock.monotonicMs() + options.timeoutMs
+  if (isNewcomer) await firstReadable(run)
   else if (options.join.length > 0 && protocol.isOnlyOwner) await firstMet(run)
+  if (options.isScript) await memberCode?.firstTransferred(run, untilMs)
 }
 
 /**
@@ -282,8 +286,8 @@ interface LongLivedDependencies extends Pick<Run, 'metrics' | 'events'> {
   readonly added: readonly string[]
   readonly ticketSources: TicketSources
   readonly isTakeover: boolean
-  readonly namesItsKind: boolean
-  readonly namesWeight: boolean
+  /** The options as the program has given them, without defaults. */
+  readonly named: PeerOptions
   readonly isFrozen: boolean
   readonly advanced: StartContext['advanced']
   /** Only for the first run. */
@@ -329,7 +333,7 @@ async function startOn(
   }
   const { inspection } = platform
   const formerSeals = await relabelIfKept(platform, storage, configuration, given)
-  const state = await loadStorageState(storage, configuration, platform.random, {
+  const stored = await loadStorageState(storage, configuration, platform.random, {
     loadDerivedRows: async () => (await platform.loadMemberCode()).derivedRowsOf,
     remembered,
     identity: mailboxes.identity,
@@ -339,16 +343,21 @@ async function startOn(
     advanced: longLived.advanced,
     logger
   })
-  const { peerId } = platform.identity(state.seed)
+  const { peerId } = platform.identity(stored.seed)
   const tickets = hasAuthority
     ? new TicketHolder(platform, given, storage, peerId, longLived.ticketSources)
     : undefined
   if (tickets !== undefined) await tickets.load(longLived.isTakeover)
   const isClient = tickets?.isClient === true
-  const access = networkAccessOf(platform, given, state, longLived)
-  const ofKind = optionsOfKind(given, isClient, longLived, state.view.get(peerId))
+  const access = networkAccessOf(platform, given, stored, longLived)
+  const memberCode = await memberCodeIfNeeded(platform, storage, stored, isClient)
+  const { options: ofKind, state } = await kindOf(
+    isClient,
+    memberCode,
+    { options: given, state: stored },
+    { ...longLived, storage, peerId }
+  )
   const options = access.hasLan ? await withLanPeers(platform, ofKind, state, issuers) : ofKind
-  const memberCode = await memberCodeIfNeeded(platform, storage, state, isClient)
   // Step 2: build the protocol, the network, and the driver between them.
   const role = roleCodeOf(memberCode)
   const firstTicket = tickets?.held
@@ -597,21 +606,16 @@ function sealOfRun(
   return former.length === 0 ? seal : { ...seal, others: [...(seal.others ?? []), ...former] }
 }
 
-/**
- * A client's ticket overrides the options. A script has defaults of its own, and a server has those
- * of its last run.
- */
-function optionsOfKind(
-  given: CheckedPeerOptions,
+/** A client's ticket overrides the options. `member-kind.ts` decides for any other peer. */
+async function kindOf(
   isClient: boolean,
-  longLived: LongLivedDependencies,
-  last: MemberRecord | undefined
-): CheckedPeerOptions {
-  if (isClient)
-    return { ...given, weight: 0, durable: false, relay: false, listen: [], announce: [] }
-  const options = withKeptPlacement(given, last, longLived.namesWeight)
-  // A frozen peer is only opened to be copied to a new link, so it has nothing to deliver.
-  return longLived.namesItsKind || longLived.isFrozen ? options : withScriptDefaults(options, last)
+  memberCode: MemberCode | undefined,
+  stored: Kind,
+  starting: Starting
+): Promise<Kind> {
+  if (!isClient && memberCode !== undefined) return memberCode.memberKind(stored, starting)
+  const ofClient = { weight: 0, durable: false, relay: false, listen: [], announce: [] }
+  return { ...stored, options: { ...stored.options, ...ofClient } }
 }
 
 /**

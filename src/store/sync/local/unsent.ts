@@ -78,7 +78,32 @@ export function hasOnlyCopies(run: Dependencies): boolean {
     const holders = holdersOf(run)
     return options.isScript ? !holders.areAllShared : holders.hasSelfAcknowledged
   }
-  return (ringPeer.member?.index.keys ?? 0) > 0 && (isAlone(run) || mayHaveUnhintedWrites(ringPeer))
+  if (!mayHaveCopies(ringPeer)) return false
+  if (isAlone(run) || partitionsUnderWay(run) > 0) return true
+  // A transfer also ends if an owner has refused a copy. That copy then has a hint.
+  const hasTransferred = options.isScript === true && ringPeer.member?.settling.isUnderWay === true
+  return hasTransferred && holdersOf(run).stateOf(() => true) !== 'on the server'
+}
+
+/** Just after the start, the index may not have counted the stored keys yet. */
+function mayHaveCopies({ member }: RingPeer): boolean {
+  return member !== undefined && (member.index.keys > 0 || !member.index.isComplete)
+}
+
+/**
+ * Counts the partitions that a settling device has yet to transfer ({@link mayHaveUnhintedWrites}).
+ * One confirmation makes a partition safe, but a read may ask any owners. So the partition counts
+ * until each reachable owner has it. A transfer that is not planned yet may concern all partitions.
+ */
+export function partitionsUnderWay({ ringPeer }: Dependencies): number {
+  const { member } = ringPeer
+  if (member?.settling.isUnderWay !== true || !mayHaveCopies(ringPeer)) return 0
+  const { isRunning, pass } = member.transfer
+  if (isRunning && !pass.isPlanned) return ringPeer.ring().partitions
+  return [...pass.owed.values()].filter(
+    ({ hashes, waiting }) =>
+      hashes.length === 0 || [...waiting].some(owner => ringPeer.isReachable(owner))
+  ).length
 }
 
 /** True for a copy that may be only on this device ({@link Holders.mayBeOnlyHere}). */

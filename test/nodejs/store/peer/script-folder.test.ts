@@ -3,10 +3,12 @@ import { expect, onTestFinished, test } from 'vitest'
 import {
   createInvite,
   createPeer,
+  json,
   type Peer,
   type PeerOptions
 } from '../../../../src/entry/nodejs.ts'
 import { startRelay } from '../../../../src/entry/relay.ts'
+import { pipeBothWays, tcpProxy } from '../../../setup/links/tcp-proxy.ts'
 import { addressOf, startPeer, temporaryFolder, until } from '../../../setup/peers.ts'
 
 /** The peers of `startPeer` name `listen`, so they are all servers. */
@@ -15,6 +17,9 @@ async function unnamed(options: Omit<PeerOptions, 'cluster'>): Promise<Peer> {
   onTestFinished(() => peer.stop({ discard: true }))
   return peer
 }
+
+const cartOf = (peer: Peer) =>
+  peer.collection('cart', { codec: json<number>(), merge: 'last-write-wins' })
 
 const isDurable = (peer: Peer): boolean | undefined =>
   peer.members().find(({ self }) => self)?.durable
@@ -58,6 +63,104 @@ test('a folder stays what its first run has made it', async () => {
   await (await unnamed({ storage: ofServer, join, durable: true })).stop()
   expect(isDurable(await unnamed({ storage: ofServer, join }))).toBe(true)
   expect(isDurable(await unnamed({ storage: ofScript }))).toBe(false)
+})
+
+/** The folder of a program that has run without `join`, and has put `bread`. */
+async function loneFolder(options: Partial<PeerOptions> = {}): Promise<string> {
+  const storage = await temporaryFolder()
+  const lone = await unnamed({ storage, ...options })
+  await cartOf(lone).put('bread', null, 1)
+  await lone.stop()
+  return storage
+}
+
+test.for([1, 3])('a lone folder that joins %i servers delivers, and owns nothing', async count => {
+  const first = await startPeer({ storage: await temporaryFolder() })
+  const join = addressOf(first)
+  for (let more = 1; more < count; more++) await startPeer({ join })
+  await until(first, () => first.members().filter(({ status }) => status === 'up').length === count)
+  const storage = await loneFolder()
+  const expected = ['bread']
+  for (const name of ['milk', 'tea']) {
+    const script = await unnamed({ storage, join, timeoutMs: 50_000 })
+    expect(await cartOf(script).keys()).toEqual(expected)
+    await cartOf(script).put(name, null, 1)
+    expected.push(name)
+    await script.stop()
+    expect(await cartOf(first).keys()).toEqual(expected)
+    expect(first.members()).toHaveLength(count)
+  }
+})
+
+test('a lone folder that joins fails in each stop, until its server has its old writes', async () => {
+  const ofServer = await temporaryFolder()
+  const before = await startPeer({ storage: ofServer })
+  const join = addressOf(before)
+  await before.stop()
+  const storage = await loneFolder()
+  for (let run = 0; run < 2; run++) {
+    const script = await unnamed({ storage, join, timeoutMs: 200 })
+    await expect(script.stop()).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES' })
+    // A run without `join` in between changes nothing.
+    await (await unnamed({ storage })).stop()
+  }
+  const server = await startPeer({ storage: ofServer, listen: [join.split('/p2p/')[0] as string] })
+  await (await unnamed({ storage, join, timeoutMs: 200 })).stop({ timeoutMs: 50_000 })
+  expect(await cartOf(server).keys()).toEqual(['bread'])
+})
+
+test('a lone folder fails in stop if its server has no room for its old writes', async () => {
+  const server = await startPeer({ storage: await temporaryFolder(), keysMax: 1 })
+  await server.put('other', null, 'tea')
+  const script = await unnamed({ storage: await loneFolder(), join: addressOf(server) })
+  await expect(script.stop({ timeoutMs: 500 })).rejects.toMatchObject({ code: 'ERR_UNSENT_WRITES' })
+})
+
+test('a folder that has been described as a server stays one when it gets join', async () => {
+  const join = addressOf(await startPeer())
+  // The folder of 0.10.0 is like the first of these: nothing says how it was started.
+  const [named, namedLater] = [await loneFolder({ durable: true }), await loneFolder()]
+  await (await unnamed({ storage: namedLater, durable: true })).stop()
+  for (const storage of [named, namedLater])
+    expect(isDurable(await unnamed({ storage, join }))).toBe(true)
+})
+
+test('a first server that others have joined stays one when it gets join', async () => {
+  const storage = await loneFolder()
+  const first = await unnamed({ storage })
+  const second = await startPeer({ join: addressOf(first) })
+  await until(first, () => first.status().members === 2)
+  await first.stop()
+  expect(isDurable(await unnamed({ storage, join: addressOf(second) }))).toBe(true)
+})
+
+test.for(['keys', 'get'])('in a rerun, %s waits for a slow connection', async call => {
+  let [port, delayMs] = [0, 0]
+  const proxy = await tcpProxy(
+    () => port,
+    (client, server) => void setTimeout(pipeBothWays, delayMs, client, server)
+  )
+  onTestFinished(proxy.close)
+  const announce = [`/ip4/127.0.0.1/tcp/${proxy.port}`]
+  const listen = ['/ip4/127.0.0.1/tcp/0']
+  const storage = await temporaryFolder()
+  const ofServer = await temporaryFolder()
+  const before = await startPeer({ storage: ofServer, listen })
+  port = Number(addressOf(before).split('/')[4])
+  await before.stop()
+  const server = await startPeer({
+    storage: ofServer,
+    listen: [`/ip4/127.0.0.1/tcp/${port}`],
+    announce
+  })
+  // With weight 0 the script gets no copies, and can only know what it reads.
+  const options = { storage, join: addressOf(server), weight: 0, durable: false, listen: [] }
+  await (await unnamed(options)).stop()
+  await cartOf(server).put('bread', null, 1)
+  delayMs = 2000
+  const cart = cartOf(await unnamed({ ...options, timeoutMs: 50_000 }))
+  if (call === 'keys') expect(await cart.keys()).toEqual(['bread'])
+  else expect((await cart.get('bread')).value).toBe(1)
 })
 
 test('in a group, stop rejects while the relay is down, and the next run delivers', async () => {
@@ -105,4 +208,23 @@ test("a group's folder stays what its first run has made it", async () => {
   await (await unnamed({ ...invite, storage: ofCopy, listen: [] })).stop()
   expect(isDurable(await unnamed({ ...invite, storage: ofCopy }))).toBe(true)
   expect(isDurable(await unnamed({ ...invite, storage: ofScript }))).toBe(false)
+})
+
+test('a script that has put before its first sync waits for that in its next run', async () => {
+  const [mailboxes, storage] = [await temporaryFolder(), await temporaryFolder()]
+  const before = await startRelay({ port: 0, mailboxes })
+  const invite = createInvite({ relays: before.url })
+  const options = { ...invite, iceServers: [], timeoutMs: 50_000 }
+  const ada = await unnamed({ ...options, storage: 'memory', founder: true })
+  await cartOf(ada).put('bread', null, 1)
+  await ada.stop()
+  await before.stop()
+  const offline = await unnamed({ ...options, storage, invited: true, timeoutMs: 200 })
+  await cartOf(offline).put('tea', null, 1)
+  await offline.stop({ discard: true })
+
+  const relay = await startRelay({ port: Number(new URL(before.url).port), mailboxes })
+  onTestFinished(() => relay.stop())
+  const script = await unnamed({ ...options, storage, invited: true })
+  expect(await cartOf(script).keys()).toEqual(['bread', 'tea'])
 })
