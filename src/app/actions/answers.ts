@@ -9,7 +9,8 @@
  * of them up to date, and only then shows the answer.
  *
  * An answer thus goes through three states: *wanted* (`follow`), *arrived* (`#onEntries`), and
- * *visible* once its changed entries are read (`#readChanges`).
+ * *visible* once its changed entries are read (`#readChanges`). A restore of the servers can take
+ * an answer back, and it is then wanted again (`#forgetOutdated`).
  */
 import { jitteredBackoffMs } from '../../dynamo/core/backoff.ts'
 import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
@@ -53,6 +54,10 @@ export class Answers {
   #wantedIds: ReadonlySet<string> = new Set()
   /** The live query of the answers, which starts at `from`, the lowest id that is still missing. */
   #watch: { readonly from: string; stop(): void } | undefined
+  /** How often answers were forgotten. What an earlier watch still delivers is ignored. */
+  #restores = 0
+  /** The `putBackMs` of each action, as `follow` has last seen it. */
+  #putBackMs: ReadonlyMap<string, number | undefined> = new Map()
   #isReading = false
 
   constructor(dependencies: ProposerDependencies, sender: string, onChange: () => void) {
@@ -85,6 +90,7 @@ export class Answers {
 
   /** Watches for the answers to these actions and to the awaited ones, and forgets all others. */
   follow(actions: readonly StoredAction[]): void {
+    this.#forgetOutdated(actions)
     const ids = actions.map(({ id }) => id)
     this.#wantedIds = new Set([...ids, ...Array.from(this.#waiters, ({ id }) => id)])
     for (const id of this.#arrived.keys()) if (!this.#wantedIds.has(id)) this.#arrived.delete(id)
@@ -99,11 +105,30 @@ export class Answers {
     else {
       // `subscribe` calls the listener at once, while `follow` has not set `#watch` yet. So the
       // listener defers its work.
+      const restores = this.#restores
       const listener = (state: LiveEntries<StoredAnswer>): void =>
-        queueMicrotask(() => this.#onEntries(state))
+        queueMicrotask(() => restores === this.#restores && this.#onEntries(state))
       this.#watch = { from, stop: this.#entries.live({ from }).subscribe(listener) }
     }
     oldWatch?.stop()
+  }
+
+  /**
+   * Forgets the answers of the actions that the device has put back after a restore, and ends the
+   * watch, which may still show them. Say that Ada's tab has seen her booking accepted, and the
+   * restored servers refuse it. By the old answer, the tab would remove it from the inbox unseen.
+   */
+  #forgetOutdated(actions: readonly StoredAction[]): void {
+    const outdated = actions.filter(({ id, putBackMs }) => putBackMs !== this.#putBackMs.get(id))
+    this.#putBackMs = new Map(actions.map(({ id, putBackMs }) => [id, putBackMs]))
+    if (outdated.length === 0) return
+    for (const { id } of outdated) {
+      this.#arrived.delete(id)
+      this.#visibleIds.delete(id)
+    }
+    this.#restores++
+    this.#watch?.stop()
+    this.#watch = undefined
   }
 
   /** The ids of the wanted answers that have not arrived, or that must be watched again. */

@@ -88,20 +88,22 @@ export function mergedInbox(lists: readonly List[]): List {
   // `decoded` gives those `stub: 'back end'`, so the first element tells. The device's own list can
   // have stubs too, but those have `stub: 'page'`.
   const ofPages = lists.filter(list => list[0]?.stub !== 'back end')
-  // After a restore, the device writes its `lost` actions as a further sibling, which has nothing
-  // else. That list goes last. Of two elements with the same id, `inOrder` keeps the later one, so
-  // a lost action replaces its stub.
-  const lost = ofPages.filter(isAllLost)
-  const others = ofPages.filter(list => !isAllLost(list))
-  const merged = inOrder([...(others.length > 0 ? others : lists), ...lost])
+  // After a restore, the device puts actions back as a further sibling, which has nothing else.
+  // That list goes last, and behind that of an earlier restore. Of two elements with the same id,
+  // `inOrder` keeps the later one, so a lost action replaces its stub.
+  const putBack = ofPages.filter(isAllPutBack).sort((a, b) => putBackMsOf(a) - putBackMsOf(b))
+  const others = ofPages.filter(list => !isAllPutBack(list))
+  const merged = inOrder([...(others.length > 0 ? others : lists), ...putBack])
   // A retry is a new action, which names the refused ones that it replaces in `retries`. An older
   // sibling may still have one of those.
   const retried = new Set(merged.flatMap(({ retries = [] }) => retries))
   return merged.filter(({ id }) => !retried.has(id))
 }
 
-const isAllLost = (list: List): boolean =>
-  list.length > 0 && list.every(({ lost }) => lost !== undefined)
+/** 0.10.0 and earlier put only `lost` actions back, and wrote no time. */
+const isAllPutBack = (list: List): boolean =>
+  list.length > 0 && list.every(({ lost, putBackMs }) => (lost ?? putBackMs) !== undefined)
+const putBackMsOf = (list: List): number => Math.max(...list.map(each => each.putBackMs ?? 0))
 
 /** Decodes a stored inbox for a back end, and merges its siblings (concurrent values). */
 export function inboxIn({ values, siblings, context }: RangeEntry, peerId: string): InboxValue {
@@ -148,10 +150,11 @@ function afterRestore(action: StoredAction): StoredAction {
   return action.waitsFor === undefined ? unblocked(action) : { ...action, isBlocked: true }
 }
 
-function stubOf({ id, order, name, retries, lost }: StoredAction): unknown {
+function stubOf({ id, order, name, retries, lost, putBackMs }: StoredAction): unknown {
   // `lost` repeats the action's name. If 0.10.0 or earlier has stored a lost action, `name` is
   // empty.
-  return { answered: id, order, name: lost ?? name, ...(retries && { retries }) }
+  const stub = { answered: id, order, name: lost ?? name, ...(retries && { retries }) }
+  return putBackMs === undefined ? stub : { ...stub, putBackMs }
 }
 
 /** `isMarked` is true if the list ends with `pageMark`, so the device has written it. */
@@ -159,9 +162,9 @@ function decoded(bytes: Uint8Array): { readonly list: List; readonly isMarked: b
   const elements = elementsIn(bytes)
   const isMarked = elements.at(-1)?.['page'] === pageMark.page
   const list = elements.flatMap((element): StoredAction | readonly never[] => {
-    const { answered: id, order, name, retries } = element
+    const { answered: id, order, name, retries, putBackMs } = element
     if (id === undefined) return actionOf(element) ?? []
-    const action = actionOf({ id, order, name, retries })
+    const action = actionOf({ id, order, name, retries, putBackMs })
     return action === undefined ? [] : { ...action, stub: isMarked ? 'page' : 'back end' }
   })
   return { list, isMarked }

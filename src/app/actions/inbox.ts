@@ -90,9 +90,14 @@ export class Inbox {
       )
   }
 
-  async remove(ids: ReadonlySet<string>): Promise<void> {
-    const without = (list: List): List =>
-      list.some(({ id }) => ids.has(id)) ? list.filter(({ id }) => !ids.has(id)) : list
+  /**
+   * Removes the actions, but none that has been put back since the caller saw it: the answer on
+   * which the caller acts is then from before a restore.
+   */
+  async remove(actions: readonly Pick<StoredAction, 'id' | 'putBackMs'>[]): Promise<void> {
+    const seen = new Map(actions.map(({ id, putBackMs }) => [id, putBackMs ?? 0]))
+    const stays = ({ id, putBackMs = 0 }: StoredAction): boolean => seen.get(id) !== putBackMs
+    const without = (list: List): List => (list.every(stays) ? list : list.filter(stays))
     await this.#change([], without, this.#removals)
   }
 

@@ -216,11 +216,12 @@ export class PageActions implements Actions {
   }
 
   async dismiss(id: string): Promise<void> {
-    if (!this.#state.refused.some(action => action.id === id)) return
+    const seen = this.#seenWithInputs.get(id)
+    if (seen === undefined || !this.#state.refused.some(action => action.id === id)) return
     this.#dismissed.add(id)
     this.#update()
     try {
-      await this.#inbox.remove(new Set([id]))
+      await this.#inbox.remove([seen])
     } finally {
       this.#dismissed.delete(id)
       this.#update()
@@ -280,8 +281,8 @@ export class PageActions implements Actions {
       // queued the action again. It holds the action's name, because 0.10.0 and earlier left `name`
       // empty in that case.
       return action.lost === undefined ? action : { ...action, name: action.lost }
-    const moved = this.#answers.shown(action.id)?.moved
-    return this.#seenWithInputs.get(action.id) ?? (moved && { ...rest, input: moved.input })
+    const seen = this.#seenWithInputs.get(action.id) ?? this.#answers.shown(action.id)?.moved
+    return seen && { ...rest, input: seen.input }
   }
 
   async #unblock(): Promise<void> {
@@ -374,7 +375,7 @@ export class PageActions implements Actions {
     if (this.#isRemoving || accepted.length === 0) return
     if (stored.length < actionsMax && !this.#isWorthRemoving(accepted)) return
     this.#isRemoving = true
-    this.#inbox.remove(new Set(accepted.map(({ id }) => id))).then(
+    this.#inbox.remove(accepted).then(
       () => {
         this.#isRemoving = false
         if (this.#inbox.live.snapshot().value !== stored) this.#update()

@@ -66,6 +66,12 @@ export interface StoredAction {
    */
   readonly lost?: string
   /**
+   * When the device last put the action back into its inbox after a restore, by its own clock. The
+   * restore may have taken the action's answer, and the next one may differ. So a tab trusts an
+   * answer only while this field is what it was when that answer arrived (`answers.ts`).
+   */
+  readonly putBackMs?: number
+  /**
    * Is set for a *stub*: an answered action whose input has been removed from the inbox. The value
    * says who wrote the inbox in which the stub was found: a back end, or the device (`'page'`).
    *
@@ -215,7 +221,8 @@ export function elementsIn(bytes: Uint8Array): readonly Readonly<Record<string, 
 }
 
 export function actionOf(element: Readonly<Record<string, unknown>>): StoredAction | undefined {
-  const { id, order, name, input, waitsFor, uploads, held, retries, lost, lacks } = element
+  const { id, order, name, input, waitsFor, uploads, held, retries, lost, lacks, putBackMs } =
+    element
   if (!isId(id) || typeof order !== 'number' || !Number.isSafeInteger(order) || order < 1)
     return undefined
   const shortName = typeof name === 'string' ? name.slice(0, nameLengthMax) : ''
@@ -233,7 +240,8 @@ export function actionOf(element: Readonly<Record<string, unknown>>): StoredActi
     ...(typeof lacks === 'string' && { lacks: lacks.slice(0, reasonLengthMax) }),
     ...fromHeld(held),
     ...(retriedIds && { retries: retriedIds }),
-    ...(typeof lost === 'string' && { lost: lost.slice(0, nameLengthMax) })
+    ...(typeof lost === 'string' && { lost: lost.slice(0, nameLengthMax) }),
+    ...(Number.isSafeInteger(putBackMs) && { putBackMs: putBackMs as number })
   }
 }
 

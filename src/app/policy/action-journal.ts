@@ -11,11 +11,16 @@
  * answered. It puts them back into the inbox, marked by the field `lost`. Such an action may have
  * run already, so a back end refuses it. Ada then sees it with its input, and can send it again.
  *
+ * An action that is still in its inbox may have lost its answer too, and is then decided again. It
+ * is put back as it is. Both kinds get the field `putBackMs`, by which each tab knows that an answer
+ * which it has seen before counts no more.
+ *
  * A *sender* is one user on one device, and has one inbox.
  */
 import { actionRecordMsMax, actionsBytesMax, keptActionsMax } from '../../dynamo/core/limits.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
-import { maximalSiblings } from '../../dynamo/core/versions/record.ts'
+import { wallTimeMs } from '../../dynamo/core/versions/hybrid-clock.ts'
+import { maximalSiblings, type WholeRecord } from '../../dynamo/core/versions/record.ts'
 import type {
   FreshRead,
   Journal,
@@ -25,7 +30,7 @@ import type {
 import { answersList, inboxScopeOf, inboxList } from '../keys/action-keys.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
-import { elementsOf } from './untrusted-json.ts'
+import { elementsOf, fieldsOf, jsonOf } from './untrusted-json.ts'
 
 /** The fields of `app/actions/stored.ts` that matter here. */
 interface Action {
@@ -34,6 +39,8 @@ interface Action {
   readonly name: string
   readonly input: unknown
   readonly retries?: readonly string[] | undefined
+  readonly lost?: string | undefined
+  readonly lacks?: string | undefined
 }
 
 interface JournalledAction extends Action {
@@ -85,11 +92,11 @@ export class ActionJournal implements Journal {
   }
 
   /**
-   * Returns the writes that put the actions without an answer back into their inboxes, marked as
-   * lost, or `undefined` if a read has failed. If the servers still have their earlier decision
-   * about such an action, that decision stands. Otherwise a back end refuses it.
+   * Returns the writes that put actions back into their inboxes, or `undefined` if a read has
+   * failed. If the servers still have their earlier decision about a lost action, that decision
+   * stands. Otherwise a back end refuses it.
    */
-  async lost(read: FreshRead): Promise<readonly KeyValue[] | undefined> {
+  async lost(restoredAtMs: number, read: FreshRead): Promise<readonly KeyValue[] | undefined> {
     const rows = await (this.#rows ??= this.#load())
     const journalled = rows.map(({ action }) => action).filter(action => this.#isYoung(action))
     const writes = []
@@ -102,14 +109,19 @@ export class ActionJournal implements Journal {
       if (inbox === undefined) return undefined
       const inInbox = maximalSiblings(inbox).flatMap(({ value }) => actionsIn(value))
       // An action's `retries` are the ids of the earlier actions that it replaces.
-      const retried = [...inInbox, ...journalled].flatMap(({ retries = [] }) => retries)
-      const accountedFor = new Set([...inInbox.map(({ id }) => id), ...retried])
-      const lost = await unanswered(
-        journalled.filter(each => each.sender === sender && !accountedFor.has(each.id)),
-        read
-      )
-      if (lost === undefined) return undefined
-      if (lost.length > 0) writes.push({ key, value: inboxOfLost(lost) })
+      const retried = new Set([...inInbox, ...journalled].flatMap(({ retries = [] }) => retries))
+      const sent = journalled.filter(each => each.sender === sender && !retried.has(each.id))
+      // The answers of the actions in the inbox are read too, since a read succeeds only when the
+      // device no longer shows an answer that the servers have lost.
+      const open = await unsettled(sent, restoredAtMs, read)
+      if (open === undefined) return undefined
+      const putBack = sent.flatMap((action): Action | readonly never[] => {
+        const copies = inInbox.filter(({ id }) => id === action.id)
+        if (copies.length > 0) return Object.assign({}, ...copies) as Action
+        return open.includes(action) ? { ...action, lost: action.name } : []
+      })
+      const putBackMs = Math.floor(this.#environment.wallMs())
+      if (putBack.length > 0) writes.push({ key, value: inboxOf(putBack, putBackMs) })
     }
     return writes
   }
@@ -155,18 +167,20 @@ export class ActionJournal implements Journal {
 const latestFirst = (a: Row, b: Row): number => b.action.order - a.action.order
 
 /**
- * Encodes an inbox that has these actions, marked as lost, with the oldest first. The mark's value
- * is the action's name, because that is where readers of an inbox look for the name of a lost
- * action.
+ * Encodes an inbox that has these actions, with the oldest first. The servers have acknowledged
+ * them all, so none waits for earlier work any more. The value of `lost` is the action's name,
+ * because that is where readers of an inbox look for the name of a lost action.
  */
-function inboxOfLost(latestToOldest: readonly Action[]): Uint8Array {
-  const marked = latestToOldest.map(({ id, order, name, input, retries }) => ({
+function inboxOf(latestToOldest: readonly Action[], putBackMs: number): Uint8Array {
+  const marked = latestToOldest.map(({ id, order, name, input, retries, lost, lacks }) => ({
     id,
     order,
     name,
-    lost: name,
+    lost,
     input,
-    retries
+    retries,
+    lacks,
+    putBackMs
   }))
   // `{ page: 1 }` is the version marker that ends an inbox (`app/actions/inbox-value.ts`).
   return utf8(JSON.stringify([...marked.reverse(), { page: 1 }]))
@@ -187,11 +201,18 @@ function latestThatFit(candidates: Row[]): ReadonlySet<Row> {
   return staying
 }
 
-/** Resolves to the actions that have no stored answer, or to `undefined` if a read has failed. */
-async function unanswered(
+/**
+ * Resolves to the actions that have no stored answer, or a refusal from after the restore. Ada's
+ * booking may have been accepted and have left her inbox, before the restored servers have found it
+ * in their backup and refused it. Resolves to `undefined` if a read has failed.
+ */
+async function unsettled(
   actions: readonly JournalledAction[],
+  restoredAtMs: number,
   read: FreshRead
 ): Promise<JournalledAction[] | undefined> {
+  const isNewRefusal = ({ value, wallTime }: WholeRecord['siblings'][number]): boolean =>
+    wallTimeMs(wallTime) >= restoredAtMs && fieldsOf(jsonOf(value))['refusal'] !== undefined
   const found: JournalledAction[] = []
   for (let from = 0; from < actions.length; from += concurrentReadsMax) {
     const batch = actions.slice(from, from + concurrentReadsMax)
@@ -199,7 +220,7 @@ async function unanswered(
       batch.map(({ sender, id }) => read(keyBytes([answersList(sender), id])))
     )
     if (answers.includes(undefined)) return undefined
-    found.push(...batch.filter((_action, at) => answers[at]?.siblings.length === 0))
+    found.push(...batch.filter((_action, at) => answers[at]?.siblings.every(isNewRefusal)))
   }
   return found
 }

@@ -107,8 +107,11 @@ export interface Milestones {
 export interface Journal {
   /** The owners have acknowledged this dependent write. */
   keep(write: KeyValue): void
-  /** The writes to send after a restore, or `undefined` if a read has failed. */
-  lost(read: FreshRead): Promise<readonly KeyValue[] | undefined>
+  /**
+   * The writes to send after a restore, or `undefined` if a read has failed. `restoredAtMs` is by
+   * the servers' clock, and 0 if it is unknown.
+   */
+  lost(restoredAtMs: number, read: FreshRead): Promise<readonly KeyValue[] | undefined>
 }
 
 /** Gives a key as the device shows it after a fresh read, or `undefined` if the read has failed. */

@@ -86,8 +86,8 @@ export const restoreBugs: readonly PlantedBug[] = [
     name: 'lost-action-is-not-listed',
     breaks: 'an answered action goes with the backup, without a word',
     file: 'app/policy/action-journal.ts',
-    find: 'lost.length > 0',
-    replace: 'lost.length < 0',
+    find: 'putBack.length > 0',
+    replace: 'putBack.length < 0',
     foundBy
   },
   {

@@ -205,8 +205,8 @@ export const ruleBugs: readonly PlantedBug[] = [
     name: 'inbox-trimmed-of-waiting',
     breaks: 'trimming drops actions that have no answer',
     file: 'app/actions/page.ts',
-    find: 'new Set(accepted.map(({ id }) => id))',
-    replace: 'new Set(stored.map(({ id }) => id))',
+    find: 'this.#inbox.remove(accepted)',
+    replace: 'this.#inbox.remove(stored)',
     foundBy: foundByTrap
   },
   {

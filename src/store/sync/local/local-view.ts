@@ -54,6 +54,8 @@ export interface ViewWatch {
    * Called when some owner has stored these writes. That says nothing about the key's other writes.
    */
   mergeWrites(key: Uint8Array, record: WholeRecord): void
+  /** Called when the owners have lost the key. A watch of one key finds that out by itself. */
+  dropLost?(key: Uint8Array): void
   /** Called when this device's own writes of the key have changed. */
   ownWritesChanged(key: Uint8Array): void
   /** Called when the replica has stored this record, which is empty if it has dropped its copy. */
@@ -330,6 +332,17 @@ export class LocalView {
       key,
       async copy => !hasValue(copy) && !hasValue((await this.stored.replica(key)) ?? emptyRecord)
     )
+  }
+
+  /**
+   * Call when restored owners have answered without the key. A watch that is current for the key
+   * repairs itself (`watch/mismatches.ts`). One whose range has moved on would hold the key for as
+   * long as it lives, and so drops it here.
+   */
+  dropLost(key: Uint8Array): void {
+    if (this.isCurrent(key)) return
+    for (const watch of this.watchesOf(key)) watch.dropLost?.(key)
+    this.keep(key, emptyRecord, false)
   }
 
   /** Call when the own writes of a key have changed. */

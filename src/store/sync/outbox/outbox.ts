@@ -70,6 +70,8 @@ export interface OutboxView {
   /** Called when the owners have answered a read of the outbox. */
   applyAnswer(key: Uint8Array, answer: Answer): unknown
   find(key: Uint8Array): Promise<KnownKey | undefined>
+  /** Called when restored owners have answered without a key that the view still has. */
+  dropLost(key: Uint8Array): void
 }
 
 /** How a write was made. */

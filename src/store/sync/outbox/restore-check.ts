@@ -48,7 +48,7 @@ import { isRetainedForRestore, isOutlived } from './retention.ts'
 interface CheckingOutbox {
   readonly delivered: DeliveredWrites
   readonly failed: FailedWrites
-  readonly view: Pick<LocalView, 'find'> | undefined
+  readonly view: Pick<LocalView, 'dropLost' | 'find'> | undefined
   adopt(write: Write, madeAtMs: number): Promise<boolean>
 }
 
@@ -192,7 +192,7 @@ export class RestoreCheck {
     const wasChecked = restore.atMs !== 0 && (row && textOf(row)) === String(restore.atMs)
     if (!wasChecked) {
       if (!(await this.#verifyWrites(restore))) return
-      while (!(await this.#resubmitLost())) {
+      while (!(await this.#resubmitLost(restore))) {
         const isRunning = await this.#sleep(pollMs.later)
         if (!isRunning || this.#unchecked !== restore) return
       }
@@ -263,11 +263,11 @@ export class RestoreCheck {
   }
 
   /** Resubmits the journal's lost writes. Returns false if the owners have not answered. */
-  async #resubmitLost(): Promise<boolean> {
+  async #resubmitLost({ atMs }: Restore): Promise<boolean> {
     const { journal, sender, entries } = this.#steps
     if (journal === undefined) return true
     const { protocol, random, clock } = this.#dependencies
-    const writes = await journal.lost(async key => {
+    const writes = await journal.lost(atMs, async key => {
       const record = await sender.ownersRecord(key)
       // The journal calls this function to read each action's answer from the owners. If the
       // restore has lost an answer, a watch on this device still shows it for some seconds. If the
@@ -275,8 +275,10 @@ export class RestoreCheck {
       // remove the action from the inbox. So the read counts as failed (`undefined`), and is
       // repeated until the local view has dropped the old answer too.
       const known = record?.siblings.length === 0 ? await this.#outbox.view?.find(key) : undefined
-      if (known !== undefined && known.confirmed.siblings.length > 0) return undefined
-      return record && entries.onTop(key, record)
+      if (known === undefined || known.confirmed.siblings.length === 0)
+        return record && entries.onTop(key, record)
+      this.#outbox.view?.dropLost(key)
+      return undefined
     })
     if (writes === undefined || !this.#isRunning) return false
     for (const { key, value } of writes) {

@@ -202,6 +202,10 @@ export class ListWatch implements ViewWatch {
     if (this.#belongsInMemory(toMapKey(key))) this.watched.items.mergeWrites(key, record)
   }
 
+  dropLost(key: Uint8Array): void {
+    if (this.#belongsInMemory(toMapKey(key))) this.watched.items.replace(key, emptyRecord)
+  }
+
   ownWritesChanged(key: Uint8Array): void {
     if (this.#belongsInMemory(toMapKey(key))) this.watched.items.refresh(key)
   }
