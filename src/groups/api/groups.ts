@@ -72,11 +72,11 @@ export interface GroupsOptions {
   /**
    * Keeps this app's groups apart from those of other apps at the same origin. Under another name,
    * a browser has other groups, so do not add or change it once the app has users.
-   * @default the groups of the app's top folder, such as `/shop/`, and those from before 0.11.0
+   * @default the groups of the app's folder, such as `/shop/`, and those from before 0.11.0
    */
   readonly name?: string | undefined
   /**
-   * Further top folders whose groups an app without a `name` shows. After a move from `/shop/` to
+   * Further folders whose groups an app without a `name` shows. After a move from `/shop/` to
    * `/store/`, pass `['/shop/']` from then on. The root is `'/'`.
    * @default none
    */

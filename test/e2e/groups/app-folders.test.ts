@@ -96,6 +96,19 @@ test('apps in two folders keep their groups apart, until a link is opened in bot
   expect(await Promise.all([shop, trips, root].map(names))).toEqual([['Flat'], ['Flat'], ['']])
 })
 
+test('apps below one folder keep their groups apart', async () => {
+  const open = await newDevice()
+  const [shop, trips] = [await open('/apps/shop/'), await open('/apps/trips/')]
+  await create(shop, 'Flat')
+  await create(trips, 'Rome')
+  const route = await open('/apps/shop/lists/1/items/2', '/apps/shop/assets/main.js')
+  expect(await Promise.all([shop, trips, route].map(names))).toEqual([['Flat'], ['Rome'], ['Flat']])
+  const found = await trips.evaluate(() =>
+    appTab.openGroups({ otherFolders: ['/apps/shop/'] }).list()
+  )
+  expect(namesOf(found)).toEqual(['Flat', 'Rome'])
+})
+
 test.for([
   ['at the root', '/assets/main.js', ['/lists/1', '/', '/assets/7']],
   ['with an inline script', 'inline', ['/lists/1', '/settings/name']],
@@ -113,7 +126,8 @@ test('a service worker has the groups of its page', async () => {
   const apps = [
     ['/', '/lists/1', '/assets/main.js'],
     ['/shop/', '/shop/', 'assets/main.js'],
-    ['/trips/', '/trips/', `${otherSite}/main.js`]
+    ['/trips/', '/trips/', `${otherSite}/main.js`],
+    ['/apps/notes/', '/apps/notes/7', '/apps/notes/assets/main.js']
   ] as const
   const seen = []
   for (const [folder, path, source] of apps) {
@@ -127,7 +141,7 @@ test('a service worker has the groups of its page', async () => {
     ])
     seen.push(namesOf(await worker.evaluate(() => appTab.groups.list())))
   }
-  expect(seen).toEqual([['/'], ['/shop/'], ['/trips/']])
+  expect(seen).toEqual([['/'], ['/shop/'], ['/trips/'], ['/apps/notes/']])
 })
 
 test('an app that has moved names its old folder, and has its groups again', async () => {

@@ -37,8 +37,9 @@ export async function startSite(commit: string | undefined): Promise<Site> {
     const script = (version === 'released' ? released : tested).get(file)
     if (script === undefined) {
       response.setHeader('content-type', 'text/html')
+      const source = `/scripts/${network}/${version}/page.js`
       response.end(
-        version === undefined ? head : `${head}<script type="module" src="page.js"></script>`
+        version === undefined ? head : `${head}<script type="module" src="${source}"></script>`
       )
       return
     }
@@ -56,7 +57,7 @@ export async function startSite(commit: string | undefined): Promise<Site> {
       const query = new URLSearchParams(relays.map(relay => ['relay', relay]))
       if (oldVersion !== undefined) query.set('oldVersion', oldVersion)
       if (app === 'following') query.set('followLinks', '')
-      // All pages are one app, so they share the top folder by which an app knows its groups.
+      // All pages are one app. With their scripts in another folder, its root is the site's.
       return `${origin}/family/${network}/${app === 'released' ? 'released' : 'tested'}/?${query}`
     },
     close: () => server.close().closeAllConnections()

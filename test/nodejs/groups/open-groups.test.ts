@@ -9,7 +9,7 @@ test('an app may add its own fields under the names of the options that it does 
 
 test.for([
   [{ followLinks: false }, 'follow groups.live()'],
-  [{ otherFolders: ['/apps/shop/'] }, "such as '/shop/'"],
+  [{ otherFolders: ['shop'] }, "such as '/shop/'"],
   [{ otherFolders: ['/shop/'], name: 'shop' }, 'leave out otherFolders'],
   [{ invited: true }, 'give the option people'],
   [{ invited: false }, 'leave it out']
