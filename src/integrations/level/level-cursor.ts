@@ -4,6 +4,7 @@
  */
 import { compareBytes, concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { keyBytesMax } from '../../dynamo/core/limits.ts'
+import { StoreError } from '../../dynamo/core/errors.ts'
 import type { RangeEntry, RangeOptions, RangeResult } from '../../store/api/requests.ts'
 import { lastWritten } from '../../store/support/last-write-wins.ts'
 
@@ -83,6 +84,12 @@ export class LevelCursor {
       compareBytes(from, to) < 0
         ? await this.#read({ from, to, reverse: this.#reverse, limit: this.#limit })
         : undefined
+    // A Level iterator has no way to say that it gives only a part.
+    if (page?.isWhole === false)
+      throw new StoreError(
+        'ERR_NOT_KNOWN_YET',
+        'This device may have only a part of the range. Try again when it is online.'
+      )
     this.#entries = [...(page?.entries ?? [])]
     this.#next = page?.next
     this.#limit = Math.min(2 * this.#limit, pageItems.max)

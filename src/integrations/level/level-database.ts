@@ -48,8 +48,8 @@ const manifest = {
  *   bad key or value writes nothing.
  * - The last write wins, by the clocks of the peers. Until the key's next write,
  *   `peer.get([list, '/' + key])` still shows all concurrent values.
- * - Offline, a read sees what the device knows, or fails with `ERR_NOT_KNOWN_YET`. With
- *   `sloppy: false`, calls fail unless a quorum of owners answers.
+ * - Offline, a read sees what the device knows, or fails with `ERR_NOT_KNOWN_YET`, as does an
+ *   iterator at a gap. With `sloppy: false`, calls fail unless a quorum of owners answers.
  * - Events and hooks see only the writes of this object. `peer.watchRange(list)` follows all peers.
  * - A key and the list's name have at most 1,020 bytes together, and a value has 1 MiB.
  * - There are no snapshots, `getSync`, `createIfMissing` or `errorIfExists`, as `db.supports`

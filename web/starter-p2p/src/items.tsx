@@ -57,7 +57,9 @@ export function Items({
     void editItem(keptItemsOf(peer), id, () => ({ isDone })).catch(showError)
   return (
     <>
-      {isKnown && entries.length === 0 && !isWithdrawn && <Empty group={group} />}
+      {(isKnown || group.isWaiting) && entries.length === 0 && !isWithdrawn && (
+        <Empty group={group} />
+      )}
       {isKnown && !isWithdrawn && <Uploads peer={peer} items={entries} />}
       <ul className='items'>
         {shown.map(({ id, value }) => (

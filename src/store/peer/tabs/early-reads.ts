@@ -132,6 +132,7 @@ export class EarlyReads {
   /** What a watch of the range shows first. */
   async rangePatches(range: CheckedRange): Promise<Iterable<RangePatch> | undefined> {
     const found = await this.#range({ ...range, limit: Math.min(range.limit, earlyItemsMax) })
+    if (found?.items.length === 0 && (await this.#isNewcomer())) return undefined
     return found && this.#patches(found)
   }
 

@@ -236,7 +236,7 @@ export class RangeWindow {
   /**
    * True if this device knows enough of `visibleSpan` to list it. Without this test, the user would
    * see "no items" for a list that has only not been read yet. One of these must hold:
-   * - The span is complete, so even an empty result is right.
+   * - The span is complete, so even an empty result is right. A newcomer's empty replica is not.
    * - The span has items, and either the disk had items of this list, or no download is under way.
    * - This device has writes of its own in the range.
    *
@@ -247,8 +247,10 @@ export class RangeWindow {
     const { watched, isDownloading, downloaded } = this.#feed
     const isLoading =
       isDownloading || (downloaded.length > 0 && this.#peer.run.connectivity.isConnected)
-    if (isCovered(watched.complete, visibleSpan)) return true
-    if (watched.countIn(visibleSpan) > 0 && (watched.hasStoredItems || !isLoading)) return true
+    const hasItems = watched.countIn(visibleSpan) > 0
+    const isEmptyAtNewcomer = !hasItems && this.#peer.run.protocol.isNewcomer
+    if (isCovered(watched.complete, visibleSpan) && !isEmptyAtNewcomer) return true
+    if (hasItems && (watched.hasStoredItems || !isLoading)) return true
     // The overlay has this device's own writes, which are shown on top of the owners' data.
     for (const key of this.#peer.view.overlay.keys(watched.list))
       if (isIn(this.span, toMapKey(key))) return true
@@ -258,11 +260,12 @@ export class RangeWindow {
   /**
    * Returns a patch without items, which says that nothing is known of the range. While the device
    * is online, the reader just waits for the owners' items, and gets no first such patch. Offline
-   * no items will come, so the reader is told. After that, it gets another whenever the state
-   * changes.
+   * no items will come, and to a newcomer they may not, so the reader is told. After that, it gets
+   * another whenever the state changes.
    */
   #unknownPatch(): RangePatch | undefined {
-    const isEditable = this.#peer.run.connectivity.isOffline
+    const { connectivity, protocol } = this.#peer.run
+    const isEditable = connectivity.isOffline || protocol.isNewcomer
     const state = {
       from: 'kept',
       isWhole: false,

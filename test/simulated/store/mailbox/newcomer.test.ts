@@ -1,7 +1,8 @@
 /** A device that has joined by a link does not take its empty replica for an empty group. */
 import { expect, test } from 'vitest'
 import { Doc } from 'yjs'
-import type { Peer } from '../../../../src/entry/public.ts'
+import { DynameshLevel } from '../../../../src/entry/level.ts'
+import { text, type Peer } from '../../../../src/entry/public.ts'
 import { DocSync } from '../../../../src/integrations/yjs/doc-sync.ts'
 import { realEnvironment } from '../../../../src/integrations/yjs/environment.ts'
 import { collected } from '../../../setup/collected.ts'
@@ -57,22 +58,44 @@ test('her open page calls nothing absent or caught up, and goes on when the data
   const { cluster, relay, ben } = await inTunnel()
   cluster.start(ben)
   const schedule = (delayMs: number, act: () => void) => cluster.peer(ben).startTimer(delayMs, act)
-  const { list, cake, note } = await cluster.ask(ben, async peer => ({
+  const { list, guests, cake, note } = await cluster.ask(ben, async peer => ({
     list: items(peer).live(),
+    guests: peer.collection('guests', { of: text() }).live(),
     cake: items(peer).liveEntry('cake'),
     note: new DocSync(peer, 'notes', new Doc(), {}, { ...realEnvironment, schedule }).status
   }))
-  for (const shown of [list, cake, note]) shown.subscribe(() => undefined)
+  for (const shown of [list, guests, cake, note]) shown.subscribe(() => undefined)
   await cluster.run(10_000)
-  expect(list.snapshot().isWhole).toBe(false)
+  expect(list.snapshot()).toMatchObject({ isKnown: false, error: { code: notKnown } })
   expect(cake.snapshot()).toMatchObject({ isKnown: false, error: { code: notKnown } })
   expect(note.snapshot().isCaughtUp).toBe(false)
   expect(await cluster.ask(ben, fillName)).toBe(notKnown)
   relay.isAway = false
   await cluster.run(10_000)
   expect(list.snapshot()).toMatchObject({ isWhole: true, entries: [{ value: 'Wedding' }] })
+  expect(guests.snapshot()).toMatchObject({ isKnown: true, isWhole: true, error: undefined })
   expect(cake.snapshot()).toMatchObject({ isKnown: true, value: undefined })
   expect(note.snapshot().isCaughtUp).toBe(true)
+})
+
+test('her open list shows what she puts meanwhile', async () => {
+  const { cluster, ben } = await inTunnel()
+  cluster.start(ben)
+  const { list } = await cluster.ask(ben, async peer => ({ list: items(peer).live() }))
+  list.subscribe(() => undefined)
+  await cluster.ask(ben, peer => items(peer).put('rings', 'open'))
+  await cluster.run(1000)
+  const shown = { isKnown: true, isWhole: false, error: undefined, entries: [{ id: 'rings' }] }
+  expect(list.snapshot()).toMatchObject(shown)
+})
+
+test('her Level database is not taken for an empty one', async () => {
+  const { group, ben } = await inTunnel()
+  const outcomes = await group.visit([ben], async peer => {
+    const database = new DynameshLevel(peer, 'stock')
+    return Promise.all([database.keys().all().catch(codeOf), database.clear().catch(codeOf)])
+  })
+  expect(outcomes).toEqual([notKnown, notKnown])
 })
 
 test('two newcomers who meet each other first still wait for the mailbox', async () => {
