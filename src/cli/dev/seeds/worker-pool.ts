@@ -5,11 +5,11 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Job, JobResult } from './jobs.ts'
 
 /**
- * A thread is replaced after this many runs, because each run leaks some megabytes. The live
+ * A thread is replaced after this many runs, because each run leaks up to 30 MB. The live
  * queries of a simulated peer that crashes never end, and Node.js keeps their abort signals, with
  * all that those refer to.
  */
-const runsPerThreadMax = 200
+const runsPerThreadMax = 40
 
 export class WorkerPool {
   /** Each thread, with the number of runs that it has done. */
