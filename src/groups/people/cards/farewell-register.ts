@@ -8,10 +8,9 @@
  * So a device may keep that key until it is online again.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
-import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { isFormatOne, listOf, objectOf, parsed } from '../../../dynamo/core/json-shapes.ts'
 import { deriveKey } from '../../../store/mailbox/format/key-derivation.ts'
-import { attemptsMax, busyError, fromAnyRelay, listingAt, Register } from '../formats/register.ts'
+import { fromAnyRelay, Register } from '../formats/register.ts'
 import { isFarewell, signedFarewells, type Farewell } from '../keys/farewell.ts'
 import { keyBytesOf, keyPairOf } from '../keys/person-key.ts'
 import { verifierOf } from '../keys/signatures.ts'
@@ -46,19 +45,12 @@ export async function postFarewells(
   const postAt = async (relay: string): Promise<readonly Farewell[]> => {
     const port = host.mailbox(relay, keys.id)
     const register = new Register(port, keys, text => parsed(text, isFarewellList), host.isSigned)
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const { names, document } = await register.read([]).catch(async (error: unknown) => {
-        if (!isStoreError(error) || error.code !== 'ERR_STORE_VERSION') throw error
-        // Whoever has had a link can write nonsense here, which must not block her removal.
-        return { names: await listingAt(port), document: undefined }
-      })
-      const found = document?.farewells ?? []
-      if (own.length === 0) return found
-      const others = found.filter(({ id }) => !own.some(each => each.id === id))
-      const farewells = [...own, ...others].slice(0, farewellsMax)
-      if (await register.write(names, { format: 1, farewells }, host.environment)) return found
-    }
-    throw busyError()
+    const before = await register.update(found => {
+      if (own.length === 0) return undefined
+      const others = found?.farewells.filter(({ id }) => !own.some(each => each.id === id)) ?? []
+      return { format: 1, farewells: [...own, ...others].slice(0, farewellsMax) }
+    }, host.environment)
+    return before?.farewells ?? []
   }
   const found = await fromAnyRelay(host.environment, (host.relays ?? relays).map(postAt))
   return signedFarewells(found.flat(), verifierOf(host.signatures))

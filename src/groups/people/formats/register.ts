@@ -11,7 +11,7 @@
  */
 import { concatBytes, fromBase64Url, toBase64Url } from '../../../dynamo/core/bytes/bytes.ts'
 import { hmacSha256 } from '../../../dynamo/core/bytes/hmac.ts'
-import { assert, StoreError } from '../../../dynamo/core/errors.ts'
+import { assert, isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import type { MailboxPort } from '../../../dynamo/ports/mailbox.ts'
 import { atMost } from '../../../store/support/wait.ts'
 import { nonceBytes } from '../../../store/mailbox/format/body.ts'
@@ -120,6 +120,26 @@ export class Register<Document> {
     random: Randomness
   ): Promise<string | undefined> {
     return this.#store(replacingAll(names), document, random.randomBytes(nonceBytes))
+  }
+
+  /**
+   * Applies `change` by compare-and-swap, and resolves to the document from before. A change that
+   * returns `undefined` writes nothing. This is for a register that a removed person or a thief can
+   * write too, so an unreadable document counts as none: their nonsense must block nobody.
+   */
+  async update(
+    change: (found: Document | undefined) => Document | undefined,
+    random: Randomness
+  ): Promise<Document | undefined> {
+    for (let attempt = 0; attempt < attemptsMax; attempt++) {
+      const { names, document } = await this.read([]).catch(async (error: unknown) => {
+        if (!isStoreError(error) || error.code !== 'ERR_STORE_VERSION') throw error
+        return { names: await listingAt(this.#port), document: undefined }
+      })
+      const changed = change(document)
+      if (changed === undefined || (await this.write(names, changed, random))) return document
+    }
+    throw busyError()
   }
 
   /**

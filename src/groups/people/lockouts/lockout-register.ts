@@ -12,7 +12,6 @@
  * A request names Ada's new key (`newId`) and her old keys (`oldIds`), and all of them sign it.
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
-import { isStoreError } from '../../../dynamo/core/errors.ts'
 import type { Invite } from '../../../store/api/invite.ts'
 import { deriveKey, readKeyOf } from '../../../store/mailbox/format/key-derivation.ts'
 import type { MailboxKeys } from '../../../store/mailbox/format/keys.ts'
@@ -21,7 +20,7 @@ import type { KnownGroup, LockoutRequest, PeopleHost } from '../records/host.ts'
 import { isLockoutRequest, isSignedByAll, knownRequests } from '../records/lockout-request.ts'
 import { membershipOf, updateGroup, withMembership } from '../records/membership.ts'
 import { keyPairOf } from '../keys/person-key.ts'
-import { attemptsMax, busyError, fromAnyRelay, listingAt, Register } from '../formats/register.ts'
+import { fromAnyRelay, Register } from '../formats/register.ts'
 import {
   isFormatOne,
   hasSameJsonText,
@@ -122,18 +121,12 @@ async function changeRequests(
   const changeAt = async (relay: string): Promise<Requests> => {
     const port = host.mailbox(relay, keys.id)
     const register = new Register(port, keys, text => parsed(text, isRequestList), host.isSigned)
-    for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      const { names, document } = await register.read([]).catch(async (error: unknown) => {
-        if (!isStoreError(error) || error.code !== 'ERR_STORE_VERSION') throw error
-        // The thief may have written nonsense, which must not block a request.
-        return { names: await listingAt(port), document: undefined }
-      })
+    const before = await register.update(document => {
       const found = document?.requests ?? []
       const requests = change(found).slice(0, requestsMax)
-      if (hasSameJsonText(requests, found)) return found
-      if (await register.write(names, { format: 1, requests }, host.environment)) return found
-    }
-    throw busyError()
+      return hasSameJsonText(requests, found) ? undefined : { format: 1, requests }
+    }, host.environment)
+    return before?.requests ?? []
   }
   return (await fromAnyRelay(host.environment, (host.relays ?? invite.relays).map(changeAt))).flat()
 }
