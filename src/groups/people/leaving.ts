@@ -23,7 +23,13 @@ import { readWholeKeyring } from './keyrings/keyring-sync.ts'
 import { farewellOf, farewellsPerCardMax } from './keys/farewell.ts'
 import { listMembers, notePeople, publishFarewells } from './owners/people-watch.ts'
 import { leaveAnOwner, successionOf } from './owners/succession.ts'
-import type { KnownGroup, OwnPerson, PeopleHost, UnsentFarewell } from './records/host.ts'
+import type {
+  KnownGroup,
+  OwnPerson,
+  PeopleHost,
+  SignedSuccession,
+  UnsentFarewell
+} from './records/host.ts'
 import {
   groupWithId,
   idsIn,
@@ -39,6 +45,7 @@ import { checkRoster } from './rosters/roster-sync.ts'
 /** `forget` must also end on a dead connection. */
 export const leavingMsMax = 10_000
 const unsentFarewellsMax = 32
+const heirsMax = 8
 
 /** False for somebody who has no id in the group, has only opened a read-only link, or is out. */
 function mayBeListed(group: KnownGroup): boolean {
@@ -161,15 +168,28 @@ export async function unsentFarewellOf(
   group: KnownGroup
 ): Promise<UnsentFarewell | undefined> {
   if (!mayBeListed(group)) return undefined
-  const { roster: signer = '', relays } = group.invite
   const farewells = membershipOf(group).keys.slice(0, farewellsPerCardMax).map(farewellOf)
-  const unsent = { ...farewellAddressOf(group), farewells }
-  const succession = successionOf(host, group)
-  const [register] = succession ? rosterRegisters(host, group, { signer, relays }) : []
-  if (succession === undefined || register === undefined) return unsent
+  const successions = await signedSuccessions(host, group)
+  return { ...farewellAddressOf(group), farewells, ...(successions.length > 0 && { successions }) }
+}
+
+/** Offline, Ada cannot know whether her heir Ben has left too. So she also signs for the next in line. */
+async function signedSuccessions(
+  host: PeopleHost,
+  group: KnownGroup
+): Promise<readonly SignedSuccession[]> {
+  const { roster: signer = '', relays } = group.invite
   const names = logOf(group, signer).map(({ name }) => name)
-  const base64Url = toBase64Url(await register.signAppend(names, succession.roster))
-  return { ...unsent, succession: { heir: succession.heir, signer, base64Url } }
+  const signed: SignedSuccession[] = []
+  while (signed.length < heirsMax) {
+    const earlierHeirs = signed.map(({ heir }) => heir)
+    const succession = successionOf(host, group, earlierHeirs)
+    const [register] = succession ? rosterRegisters(host, group, { signer, relays }) : []
+    if (succession === undefined || register === undefined) break
+    const base64Url = toBase64Url(await register.signAppend(names, succession.roster))
+    signed.push({ heir: succession.heir, signer, base64Url })
+  }
+  return signed
 }
 
 export function withUnsentFarewell(person: OwnPerson, unsent?: UnsentFarewell): OwnPerson {
@@ -228,7 +248,7 @@ async function sendFarewell(
   unsent: UnsentFarewell,
   forgotten: KnownGroup | undefined
 ): Promise<void> {
-  const { farewells, succession, relays } = unsent
+  const { farewells, successions = [], relays } = unsent
   const leavers = await postFarewells(host, unsent, farewells)
   if (forgotten !== undefined) {
     await leaveAnOwner(hostWithOnly(host, forgotten), forgotten.id)
@@ -236,8 +256,9 @@ async function sendFarewell(
       await sendLoneCard(host, forgotten.invite, farewellCardOf(forgotten, farewells))
     return
   }
-  const segment = fromBase64Url(succession?.base64Url ?? '')
-  if (!succession || !segment || leavers.some(({ id }) => id === succession.heir)) return
+  const succession = successions.find(({ heir }) => !leavers.some(({ id }) => id === heir))
+  const segment = succession && fromBase64Url(succession.base64Url)
+  if (succession === undefined || segment === undefined) return
   // A relay refuses the segment if anybody has signed a roster since, who is then an owner.
   await Promise.any(
     (host.relays ?? relays).map(relay =>

@@ -371,12 +371,15 @@ export interface FarewellAddress {
 /** What a device has yet to tell a group that it has forgotten (`../leaving.ts`). */
 export interface UnsentFarewell extends FarewellAddress {
   readonly farewells: readonly Farewell[]
-  /** If she was the last owner: the signed and encrypted roster that makes `heir` an owner. */
-  readonly succession?: {
-    readonly heir: string
-    readonly signer: string
-    readonly base64Url: string
-  }
+  /** If she was the last owner, the first of these whose heir has not left goes to the relay. */
+  readonly successions?: readonly SignedSuccession[]
+}
+
+/** The signed and encrypted roster that makes `heir` an owner. */
+export interface SignedSuccession {
+  readonly heir: string
+  readonly signer: string
+  readonly base64Url: string
 }
 
 /** What a device stores about its own user, apart from her groups. */

@@ -160,6 +160,17 @@ test('the last owner leaves offline by force, and her next start passes the grou
   expect(await ownersAmong(ben, cy)).toHaveLength(1)
 })
 
+test.for(['ben', 'cy'] as const)('she passes it on although %s has left before her', async who => {
+  const { world, relay, ada, leave, ownersAmong, ...members } = await leavers()
+  await world.closeAll(1000)
+  await leave(members[who])
+  relay.isAway = true
+  await leave(ada, true)
+  await world.closeAll(1000)
+  await world.settled(ada.person.sendFarewells())
+  expect(await ownersAmong(members.ben, members.cy)).toHaveLength(1)
+})
+
 test('an owner is refused while her invitation is open, and leaves once its guest owns', async () => {
   const { world, leave } = await leavers()
   const eve = await world.join('Eve', world.newInvite([relayUrl]), 'owner')
