@@ -92,6 +92,19 @@ export interface WriteCapture {
   saw(key: Uint8Array, record?: StoredRecord): void
 }
 
+/** A change of a row that is no replica's record, and so stays on this peer. */
+export type LocalRowWrite =
+  | { readonly type: 'put'; readonly key: Uint8Array; readonly value: Uint8Array }
+  | { readonly type: 'delete'; readonly key: Uint8Array }
+
+/**
+ * What a caller adds to the commit of her own put, if her own peer coordinates it. Its functions run
+ * within a step, and must not throw.
+ */
+export interface PutCapture extends Partial<Pick<WriteCapture, 'companionsOf'>> {
+  rowsOf?(write: AcceptedWrite): readonly LocalRowWrite[]
+}
+
 /**
  * The reason of a lock's refusal. A device knows it by its text, and does not rebase the write, since
  * that could copy a part of the erased entry into a new one with the same id.

@@ -9,7 +9,7 @@ import type { Live } from '../../store/support/live.ts'
 
 /** Options of `groups.history.keep`. */
 export interface KeepHistoryOptions {
-  /** How long a record and its files are kept, in milliseconds, or `Infinity`. @default 365 days */
+  /** How long a record and its files are kept, in milliseconds, or `Infinity`. A record also ends with its entry's expiry. @default 365 days */
   readonly keepMs?: number | undefined
 }
 
@@ -17,17 +17,17 @@ export interface KeepHistoryOptions {
 export interface GroupHistoryCalls {
   /**
    * Returns the collection with a history: its `put`, `update` and `delete` leave signed records,
-   * also in a batch, and `clear` leaves one for each entry. Moving an entry leaves no record. The
+   * also in a batch, and so do `moveEntry`, `resolveConflicts`, `acceptEdits` and `clear`. The
    * collection needs a data type (`of`), and a peer of `groups.open`. The call is cheap, so a
    * component may call it in each render. Throws `ERR_OPTIONS`.
    *
    * When a write resolves, its record is stored too. Typing in one field leaves one record, after a
    * pause of two seconds or when the page is hidden. A write that changes nothing leaves no record.
-   * Neither does `acceptEdits`, or a write to the plain collection in place of the one that `keep`
-   * returns. Each list that `in` returns has a history of its own.
+   * Neither does a write to the plain collection in place of the one that `keep` returns. Each list
+   * that `in` returns has a history of its own.
    *
-   * An edit shows at once, and never fails because of its record. If the page closes before the
-   * call has resolved, or in a burst of typing, the edit can stay without a record.
+   * What a record needs is stored in the commit of its change. If the page closes before it has
+   * signed the record, the next page that keeps the list does so.
    *
    * @example const kept = groups.history.keep(items, { keepMs: 90 * 86_400_000 })
    */
@@ -55,8 +55,14 @@ export interface SignedLine<Value = unknown> {
   readonly id: string
   /** The id of the entry. */
   readonly entry: string
-  /** What has happened to the entry. An entry that comes back from the bin is `'added'`. */
-  readonly type: 'added' | 'edited' | 'deleted'
+  /** What has happened to the entry. `'restored'` says that it has come back from the bin. */
+  readonly type: 'added' | 'edited' | 'deleted' | 'restored' | 'moved'
+  /** A move has a line at both places. The one at its destination says where the entry was. */
+  readonly from?: { readonly list: string; readonly id: string }
+  /** The line at the source of a move says where the entry has gone. */
+  readonly to?: { readonly list: string; readonly id: string }
+  /** True if `user` is an owner who has accepted this change of a removed person. */
+  readonly isAccepted?: true
   /** The id of the person who has signed the record, for `personOf`. */
   readonly user: string
   /** When it was made, by the signer's clock, in milliseconds since 1970. */
@@ -69,8 +75,8 @@ export interface SignedLine<Value = unknown> {
   readonly after: Partial<Value> | undefined
   /**
    * True if `before` and `after` are left out, so that the line cannot be restored. That is so if
-   * the record would have over 256 KiB, or if the values do not fit this page's data type, as with
-   * an edit from before an `upgrade`.
+   * the values do not fit this page's data type, as with an edit from before an `upgrade`, or if an
+   * earlier record that a long text builds on has not arrived.
    */
   readonly lacksValues?: true
 }
@@ -114,7 +120,7 @@ export interface SignedHistory<Value> {
    */
   live(options?: LinesOptions): Live<LiveLines<Value>>
   /**
-   * Reads the last delete of each entry that is still deleted, newest first.
+   * Reads the last delete of each entry that is deleted now, newest first.
    *
    * @example const deleted = await groups.history.keep(items).history.bin()
    */
@@ -131,16 +137,32 @@ export interface SignedHistory<Value> {
    * line, it takes effect only once. A deleted entry comes back upgraded, and with its expiry.
    *
    * It resolves to false if there is nothing to undo. It fails like a write. It also fails with
-   * `ERR_CONFLICT` if the line lacks its values, if its record or its deleted entry has expired, or
-   * if it is the line of an edit and the entry has been deleted since.
+   * `ERR_CONFLICT` if the line lacks its values, if its record or its deleted entry has expired, if
+   * it is the line of a move, or that of an edit whose entry has been deleted since.
    *
    * @example const { history: past } = groups.history.keep(items); for (const line of await past.bin()) await past.restore(line)
    */
   restore(line: SignedLine<Value>): Promise<boolean>
   /**
+   * Erases the past of an entry for everybody: all its lines, also those from before its moves, and
+   * its place in the bin. The entry itself stays as it is. There is no undo.
+   *
+   * It works offline and in a full mailbox. It does not reach the records of a friend that this
+   * device has not received, or a backup. It fails with `ERR_NOT_KNOWN_YET` before the first sync.
+   *
+   * @example await groups.history.keep(items).history.erase('milk')
+   */
+  erase(id: string): Promise<void>
+  /**
+   * Calls `erase` for each entry in the bin.
+   *
+   * @example await groups.history.keep(items).history.emptyBin()
+   */
+  emptyBin(): Promise<void>
+  /**
    * Names the fields of an entry whose present value appears in no signed record. A value without
    * fields has the one name `''`. Such a field is no proof of tampering: its value may be a merge
-   * of two people's edits, the entry may have been moved, or the record may have expired.
+   * of two people's edits, or the record may have expired or been erased.
    *
    * @example const fields = await groups.history.keep(items).history.unconfirmed('milk')
    */

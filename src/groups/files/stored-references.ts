@@ -15,7 +15,7 @@ import { toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import { fileName, isFileName } from '../../relay-formats/album.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import { recordedCollectionOf, recordOpeners } from '../../store/support/history-lists.ts'
+import { peerHistories, recordedCollectionOf } from '../../store/support/history-lists.ts'
 import type { ReadLog } from '../../store/support/read-log.ts'
 import { textOf } from '../../store/support/text.ts'
 
@@ -110,7 +110,7 @@ async function* storedValues(peer: Peer, signal: AbortSignal): AsyncGenerator<St
     const name = textOf(list) ?? ''
     const collection = recordedCollectionOf(name)
     const isRecord = collection !== undefined
-    const open = isRecord ? recordOpeners.get(peer)?.get(collection) : undefined
+    const open = isRecord ? peerHistories.get(peer)?.openers.get(collection) : undefined
     let from: Uint8Array | undefined
     do {
       const page = await peer.range(list, { ...options, from, limit: pageItemsMax })

@@ -3,8 +3,8 @@
  *
  * `keep(collection)` returns a wrapper of the collection. Each write through the wrapper also
  * stores a signed *record* of its change (`recorder.ts`). The wrapper's `history` reads those
- * records as *lines*, lists the deleted entries as the *bin* (`queries.ts`), and undoes a change
- * (`restore.ts`).
+ * records as *lines*, lists the deleted entries as the *bin* (`queries.ts`), undoes a change
+ * (`restore.ts`), and erases the past (`erase.ts`).
  *
  * This file uses no API of a browser, so the simulator runs it too.
  */
@@ -23,16 +23,30 @@ import type {
 import type { Peer } from '../../store/api/peer.ts'
 import type { UpdateOptions } from '../../store/api/requests.ts'
 import { checkedId } from '../../store/peer/collections/collection-reads.ts'
-import { recordOpeners, type OpenRecord } from '../../store/support/history-lists.ts'
+import { eventTag, type WriteCause } from '../../store/support/event-tag.ts'
+import { peerHistories, recordListOf, type OpenRecord } from '../../store/support/history-lists.ts'
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { liveAnswer } from './live-answer.ts'
-import { readBin, readLines, readUnconfirmed, type PeerHistory } from './queries.ts'
+import { readBin } from './bin.ts'
+import { Erasure, notWhole } from './erase.ts'
+import { readBinLines, readLines, readUnconfirmed } from './queries.ts'
 import { Reader } from './reader.ts'
-import { clearWithRecords } from './recorded-clear.ts'
+import { RecordWriter, type WriterDependencies } from './record-writer.ts'
 import { RecordedList } from './recorded-list.ts'
-import { Recorder, type RecorderDependencies } from './recorder.ts'
-import { restore } from './restore.ts'
+import { Recorder } from './recorder.ts'
+import { restore, type RecordedWrite } from './restore.ts'
 
+/** The history of one peer. */
+interface PeerHistory {
+  readonly reader: Reader
+  /** Returns the list's recorder, and starts it if the list had none. */
+  recorderOf(list: RecordedList): Recorder
+  flush(): Promise<unknown>
+}
+
+/** A forgotten recorder loses nothing, since its events are on the disk. */
+const recordersMax = 1024
+const binPageMax = 1000
 const yearMs = 365 * 86_400_000
 const keepMsMax = 100 * yearMs
 const unknownLines = { lines: [], isKnown: false, error: undefined }
@@ -44,14 +58,32 @@ export class GroupHistory implements GroupHistoryCalls {
   readonly #plainOf = new WeakMap<object, object>()
 
   /** The platform calls this for each peer of a group, before the app gets that peer. */
-  started(peer: Peer, dependencies: RecorderDependencies): void {
+  started(peer: Peer, dependencies: WriterDependencies): void {
     const reader = new Reader(dependencies.signing)
-    this.#peers.set(peer, { reader, recorder: new Recorder(peer, dependencies) })
+    const writer = new RecordWriter(reader, dependencies)
+    const recorders = new Map<string, Recorder>()
+    const recorderOf = (list: RecordedList): Recorder => {
+      const known = recorders.get(list.name)
+      if (known !== undefined) return known
+      const recorder = new Recorder(list, writer, dependencies)
+      const [oldest = ''] = recorders.set(list.name, recorder).keys()
+      if (recorders.size > recordersMax) recorders.delete(oldest)
+      // An earlier page may have closed between a write and its record.
+      void recorder.record()
+      return recorder
+    }
+    const flush = (): Promise<unknown> =>
+      Promise.all(Array.from(recorders.values(), recorder => recorder.flush()))
+    this.#peers.set(peer, { reader, recorderOf, flush })
+    peerHistories.set(peer, { openers: openersOf(peer), flush })
+    peer.stopped().subscribe(reason => {
+      if (reason !== undefined) for (const recorder of recorders.values()) recorder.stop()
+    })
   }
 
   /** Stores the records of the typing that has not paused yet. It never rejects. */
   async flush(peer: Peer): Promise<void> {
-    await this.#peers.get(peer)?.recorder.flush()
+    await this.#peers.get(peer)?.flush()
   }
 
   /** The implementation takes all values as `unknown`. The cast gives callers their value type. */
@@ -69,23 +101,34 @@ export class GroupHistory implements GroupHistoryCalls {
     const plain = (this.#plainOf.get(collection) ?? collection) as DataTypeCollection<unknown>
     const list = new RecordedList(plain, keepMs)
     shareDecryption(list)
-    const write = async <Result>(
-      call: (observed: DataTypeCollection<unknown>) => Promise<Result>
-    ): Promise<Result> =>
-      this.#historyOf(list).recorder.record(list, observe => call(list.observed(observe)))
+    this.#peers.get(list.peer)?.recorderOf(list)
+    const recorder = (): Recorder => this.#historyOf(list).recorderOf(list)
+    const tagOf = (cause?: Omit<WriteCause, 'at'>): string => {
+      this.#historyOf(list)
+      return JSON.stringify({ at: list.nowMs, ...cause })
+    }
+    const record = (): Promise<void> => recorder().record(list)
+    const recorded: RecordedWrite = async (given, write, cause) => {
+      // Options that are no object reach the collection as they are, which refuses them.
+      const isUsable = given === undefined || (typeof given === 'object' && given !== null)
+      return write(isUsable ? { ...given, [eventTag]: tagOf(cause) } : given).finally(record)
+    }
     const update = (id: string, change: () => unknown, given?: UpdateOptions) =>
-      write(observed => observed.update(id, change, given))
-    list.admitToBatches(update, (id, outcome) =>
-      this.#historyOf(list).recorder.recordPart(list, id, outcome)
-    )
+      recorded(given, tagged => plain.update(id, change, tagged))
+    list.admitToBatches(update, { tagOf, record })
     const kept: CollectionWithHistory<unknown> = {
       ...plain,
-      history: this.#callsOf(list),
+      history: this.#callsOf(list, recorder, recorded),
       in: scope => this.#keep(plain.in(scope), { keepMs }),
-      put: (id, value, given) => write(observed => observed.put(id, value, given)),
+      put: (id, value, given) => recorded(given, tagged => plain.put(id, value, tagged)),
       update: update as DataTypeCollection<unknown>['update'],
-      delete: (id, given) => write(observed => observed.delete(id, given)),
-      clear: async given => clearWithRecords(this.#historyOf(list).recorder, list, given)
+      delete: (id, given) => recorded(given, tagged => plain.delete(id, tagged)),
+      clear: async given => {
+        const result = await recorded(given, tagged => plain.clear(tagged))
+        const scopes = (given?.groups ?? []).map(name => new RecordedList(plain.in(name), keepMs))
+        await Promise.all(scopes.map(each => this.#historyOf(each).recorderOf(each).record(each)))
+        return result
+      }
     }
     this.#plainOf.set(kept, plain)
     return kept
@@ -106,34 +149,79 @@ export class GroupHistory implements GroupHistoryCalls {
     )
   }
 
-  #callsOf(list: RecordedList): SignedHistory<unknown> {
-    const history = (): PeerHistory => this.#historyOf(list)
+  #callsOf(
+    list: RecordedList,
+    recorder: () => Recorder,
+    recorded: RecordedWrite
+  ): SignedHistory<unknown> {
+    const reader = (): Reader => this.#historyOf(list).reader
+    const unconfirmed = async (id: string) =>
+      readUnconfirmed(reader(), recorder(), list, checkedId(id))
     return {
       lines: async options => {
         const query = checkedQuery(options, ['entry', 'limit'])
-        await history().recorder.flush()
-        return (await readLines(history(), list, query)).result
+        await recorder().flush()
+        return (await readLines(reader(), list, query)).result
       },
       live: options => {
         const query = checkedQuery(options, ['entry', 'limit'])
-        const ask = async () => readLines(history(), list, query)
+        const ask = async () => readLines(reader(), list, query)
         return liveAnswer(list, unknownLines as LiveLines, ask, lines => ({ lines }))
       },
-      bin: async options =>
-        (await readBin(history(), list, checkedQuery(options, ['limit']).limit)).result,
+      bin: async options => {
+        const { limit } = checkedQuery(options, ['limit'])
+        await recorder().record()
+        return (await readBinLines(reader(), list, limit)).result
+      },
       liveBin: options => {
         const { limit } = checkedQuery(options, ['limit'])
-        const ask = async () => readBin(history(), list, limit)
+        const ask = async () => readBinLines(reader(), list, limit)
         return liveAnswer(list, unknownLines as LiveLines, ask, lines => ({ lines }))
       },
-      restore: async line => restore(history(), list, line),
-      unconfirmed: async id => (await readUnconfirmed(history(), list, checkedId(id))).result,
-      liveUnconfirmed: id => {
-        const ask = async () => readUnconfirmed(history(), list, checkedId(id))
-        return liveAnswer(list, unknownFields as LiveUnconfirmed, ask, fields => ({ fields }))
-      }
+      restore: async line => restore(reader(), list, line, recorded),
+      erase: async id => {
+        const entry = checkedId(id)
+        await this.#erasing(list, erasure => erasure.erase(list, entry))
+      },
+      emptyBin: () => this.#emptyBin(list),
+      unconfirmed: async id => (await unconfirmed(id)).result,
+      liveUnconfirmed: id =>
+        liveAnswer(
+          list,
+          unknownFields as LiveUnconfirmed,
+          () => unconfirmed(id),
+          fields => ({ fields })
+        )
     }
   }
+
+  async #erasing(list: RecordedList, work: (erasure: Erasure) => Promise<void>): Promise<void> {
+    const history = this.#historyOf(list)
+    // An event that is still on the disk would become a record after the erasure.
+    await history.flush()
+    await history.recorderOf(list).mustHaveFlushed()
+    const erasure = new Erasure(history.reader, list)
+    await work(erasure)
+    await erasure.end()
+  }
+
+  async #emptyBin(list: RecordedList): Promise<void> {
+    const { reader } = this.#historyOf(list)
+    const first = await list.peer.range(recordListOf(list.name, 'bin'), { limit: 1, r: 1 })
+    if (!first.isWhole) throw notWhole()
+    for (let erased = binPageMax; erased === binPageMax;)
+      await this.#erasing(list, async erasure => {
+        const { deletes } = await readBin(reader, list, binPageMax)
+        for (const { body } of deletes) await erasure.erase(list, body.entry)
+        erased = deletes.length
+      })
+  }
+}
+
+function openersOf(peer: Peer): Map<string, OpenRecord> {
+  const known = peerHistories.get(peer) ?? { openers: new Map<string, OpenRecord>() }
+  peerHistories.set(peer, known)
+  return known.openers
 }
 
 /**
@@ -141,9 +229,7 @@ export class GroupHistory implements GroupHistoryCalls {
  * photos which only a record still refers to (`../files/stored-references.ts`).
  */
 function shareDecryption(list: RecordedList): void {
-  const collectionName = list.name.replace(/:.*/s, '')
-  const openers = recordOpeners.get(list.peer) ?? new Map<string, OpenRecord>()
-  recordOpeners.set(list.peer, openers.set(collectionName, list.openRecord))
+  openersOf(list.peer).set(list.name.replace(/:.*/s, ''), list.openRecord)
 }
 
 function checkedQuery(

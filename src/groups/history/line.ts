@@ -13,13 +13,25 @@ import { emptyNode } from '../../store/crdt/dot-store.ts'
 import { asStored } from '../../store/peer/collections/formats.ts'
 import { differenceOf, fieldsOf, type Difference } from '../../store/support/difference.ts'
 import { utf8 } from '../../store/support/text.ts'
-import type { RecordBody } from './record.ts'
+import type { Change, Verified } from './record.ts'
 import type { RecordedList } from './recorded-list.ts'
 
-export function lineOf(list: RecordedList, id: string, body: RecordBody): SignedLine {
-  const { entry, type, user, at, fields } = body
-  const facts = { id, entry, type, user, at, fields, before: undefined, after: undefined }
-  const values = body.lacksValues === undefined ? valuesOf(list, body) : undefined
+/** `change` is the record's body with whole values in place of its splices. */
+export function lineOf(list: RecordedList, { id, user }: Verified, change: Change): SignedLine {
+  const { entry, type, at, fields, from, to, isAccepted } = change
+  const causes = { ...(from && { from }), ...(to && { to }), ...(isAccepted && { isAccepted }) }
+  const facts = {
+    id,
+    entry,
+    type,
+    user,
+    at,
+    fields,
+    before: undefined,
+    after: undefined,
+    ...causes
+  }
+  const values = change.lacksValues === undefined ? valuesOf(list, change) : undefined
   return (
     values === undefined ? { ...facts, lacksValues: true } : { ...facts, ...values }
   ) as SignedLine
@@ -34,7 +46,7 @@ export const hasFixedFields = (type: DataType<unknown>): boolean => type.fallbac
 /** Returns the values before and after the change, or `undefined` if a page must not get them. */
 function valuesOf(
   list: RecordedList,
-  { type, fields, before, after, state = '', version }: RecordBody
+  { type, fields, before, after, state = '', version, to }: Change
 ): Partial<Difference> | undefined {
   if (type === 'deleted') {
     const value = list.valueOfState(utf8(state))
@@ -55,6 +67,7 @@ function valuesOf(
   if (version < list.version && list.options.upgrade !== undefined) return undefined
   try {
     const fit = (value: unknown): unknown => fitted(list.type, fields, value)
+    if (to !== undefined) return { before: fit(before) }
     return { after: fit(after), ...(type === 'edited' && { before: fit(before) }) }
   } catch {
     return undefined

@@ -3,19 +3,18 @@
  * recent changes on a page. A history consists of signed *records*, one for each change of an
  * entry.
  *
- * Each `Answer` of a query says what it was computed from: a range of records, and some entries.
- * Those are watched, and the query runs again when one of them changes. Only one query runs at a
+ * The feeds of the lists with the records are followed, and so are the entries that an `Answer`
+ * names. The query runs again when one of them changes. Only one query runs at a
  * time (`isAsking`). A change that arrives meanwhile sets `isStale`, which causes one further run.
  * A new watch always reports its first state, and so causes a run too. That catches a change
  * between an answer and the start of its watch.
  */
 import type { StoreError } from '../../dynamo/core/errors.ts'
-import { rangeLimitMax } from '../../dynamo/core/limits.ts'
 import type { Known } from '../../store/api/collections.ts'
+import { recordListOf } from '../../store/support/history-lists.ts'
 import { live, type Live } from '../../store/support/live.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
 import type { Answer } from './queries.ts'
-import { endOf } from './reader.ts'
 import type { RecordedList } from './recorded-list.ts'
 
 /** Starts a watch, and returns the function that stops it. */
@@ -78,27 +77,27 @@ export function liveAnswer<Result, State extends Known>(
 /** The watches that an answer needs. A running watch of the same name is kept. */
 function watchesOf(
   list: RecordedList,
-  { scan: { recordList, prefix, items }, entries }: Answer<unknown>,
+  { entries }: Answer<unknown>,
   changed: () => void,
   fail: (error: unknown) => void
 ): ReadonlyMap<string, StartWatch> {
-  // The watch covers the records that the query has read, whose number is `items`. Its limit is
-  // rounded up to a power of two, so that a growing history seldom needs a new watch.
-  const limit = Math.min(2 ** Math.ceil(Math.log2(items + 1)), rangeLimitMax)
+  // A record, its parts and its manifest may arrive in any order, and an erasure deletes a record
+  // while its manifest stays.
+  const recordLists = [
+    ...(['entry', 'time', 'bin', 'part'] as const).map(order => recordListOf(list.name, order)),
+    ...(['entry', 'time', 'bin'] as const).map(order => recordListOf(list.name, order, 1))
+  ]
   const watchRecords = (): (() => void) => {
     const stopping = new AbortController()
     const { signal } = stopping
-    // A record's key is the prefix and a hexadecimal id, so this range has all keys with the
-    // prefix.
-    const range = { from: `${prefix}0`, to: endOf(prefix), reverse: true, limit, signal }
-    const follow = async (): Promise<void> => {
-      for await (const _change of list.peer.watchRange(recordList, range)) changed()
+    const follow = async (recordList: string): Promise<void> => {
+      for await (const _page of list.peer.changes(recordList, { cursor: 'now', signal })) changed()
     }
-    follow().catch((error: unknown) => signal.aborted || fail(error))
+    Promise.all(recordLists.map(follow)).catch((error: unknown) => signal.aborted || fail(error))
     return () => stopping.abort()
   }
   return new Map([
-    [`records ${limit}`, watchRecords],
+    ['records', watchRecords],
     ...entries.map(
       id => [`entry ${id}`, () => list.plain.liveEntry(id).subscribe(changed)] as const
     )

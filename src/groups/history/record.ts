@@ -1,35 +1,38 @@
 /**
  * The stored form of a history *record*, which says who has changed one entry, when, and from what
- * to what. Its value is the author's signature, followed by a JSON *body*. Its id is the time, a
- * sequence number, and a hash of that value. `README.md` has format 1 in full, and
- * `test/unit/groups/history/record.test.ts` has its test vector.
+ * to what. `README.md` has the format in full, and `test/unit/groups/history/record.test.ts` has its
+ * test vector.
  *
- * Because of that hash, only one value fits an id. If Ben writes other bytes under the id of Ada's
- * record, or her bytes under a new id, a reader rejects them without the cost of checking a
- * signature.
+ * A record's id ends in the hash of its JSON *body*, and a signed *manifest* lists that id
+ * (`manifest.ts`). So only one body fits an id, and many records share the cost of one signature.
  */
-import { concatBytes, fromHex, toHex } from '../../dynamo/core/bytes/bytes.ts'
+import { concatBytes, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
-import type { SignedLine } from '../api/history.ts'
+import { isCount, listOf, objectOf, optional } from '../../dynamo/core/json-shapes.ts'
 import { json } from '../../store/peer/collections/json-codec.ts'
-import type { GroupSigning, Signer } from '../people/cards/signing.ts'
 import type { Difference } from '../../store/support/difference.ts'
-import type { RecordOrder } from '../../store/support/history-lists.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
+import type { SignedLine } from '../api/history.ts'
 
-/** A larger record leaves out its values. */
-export const recordBytesMax: number = 256 * 1024
-const signatureDigits = 128
+/** A value may have 1 MiB, and its record may have more. So a body is stored in parts of this size. */
+export const partBytesMax: number = 512 * 1024
+export const partsMax = 16
 const timeDigits = 12
 const sequenceDigits = 4
 const hashDigits = 32
+const entryDigits = 16
+export const idDigits: number = timeDigits + sequenceDigits + hashDigits
+export const sequenceMax: number = 16 ** sequenceDigits
+/** No path of a file is longer. */
+const wordLengthMax = 64
 const jsonCodec = json<unknown>()
 
 /** What a record says of a change. */
-export interface Change extends Difference, Pick<SignedLine, 'entry' | 'type' | 'at'> {
-  /** Orders the changes that one page makes in one millisecond. */
-  readonly sequence: number
-  /** The collection's `version` in the page that has made the change. */
+export interface Change
+  extends
+    Difference,
+    Pick<SignedLine, 'entry' | 'type' | 'at' | 'from' | 'to' | 'isAccepted' | 'lacksValues'> {
+  /** The collection's `version` in the page that has made the record. */
   readonly version: number
   /** A delete has the entry's CRDT state in place of `before`. */
   readonly state?: string
@@ -37,130 +40,164 @@ export interface Change extends Difference, Pick<SignedLine, 'entry' | 'type' | 
   readonly expiresAt?: number
 }
 
-export interface RecordBody extends Change, Pick<SignedLine, 'user' | 'lacksValues'> {}
+/** Turns the JSON of one field's earlier value into that of its new value (`splices.ts`). */
+export interface Splice {
+  readonly field: string
+  /** The id of the record whose new value is this one's earlier value. Without it, `before` has that. */
+  readonly base?: string
+  readonly start: number
+  readonly removed: number
+  readonly inserted: string
+}
 
-export interface SignedRecord {
+export interface RecordBody extends Change {
+  readonly splices?: readonly Splice[]
+  /** The ids of the entry's deletes that this change takes out of the bin. */
+  readonly ends?: readonly string[]
+}
+
+/** A record whose signature holds. */
+export interface Verified {
   readonly id: string
-  readonly bytes: Uint8Array
+  readonly user: string
+  readonly body: RecordBody
+  /** When the stored record ends. */
+  readonly expiresAt: number
+  /** It is absent in format 1. */
+  readonly manifest?: string
 }
 
 /**
- * Where a record is valid. `origin` is the group's permanent id, and `list` is the list of the
- * changed entry. The signature covers both, so nobody can copy a record to another group or list.
+ * Where a signature is valid. `origin` is the group's permanent id, and `list` is the list of the
+ * changed entry. A signature covers both, so nobody can copy a record to another group or list.
  */
 export interface RecordPlace {
   readonly origin: string
   readonly list: string
 }
 
-export const sequenceMax: number = 16 ** sequenceDigits
-
 /**
- * Encodes and signs a change. A change that is too large loses its values, and then the names of
- * its fields too. A record's id is part of its key, so it stays readable when the record is
- * encrypted. The random `salt` keeps somebody from confirming a guess of the content by the hash in
- * that id.
+ * Encodes a body. A record's id stays readable when the record is encrypted, so the random `salt`
+ * keeps somebody from confirming a guess of the content by the hash in that id.
  */
-export async function signRecord(
-  change: Change,
-  place: RecordPlace,
-  signer: Signer,
-  salt: Uint8Array
-): Promise<SignedRecord> {
-  const { before: _before, after: _after, state: _state, ...facts } = change
-  const signed = { user: signer.id, salt: toHex(salt) }
-  const body =
-    encodedIfFitting({ ...change, ...signed }) ??
-    encodedIfFitting({ ...facts, ...signed, lacksValues: true }) ??
-    jsonCodec.encode({ ...facts, ...signed, fields: [], lacksValues: true })
-  const signature = await signer.sign(statementOf(place, body))
-  const bytes = concatBytes(utf8(toHex(signature)), body)
-  return { id: timeAndSequenceOf(change) + digestOf(bytes), bytes }
+export function encodeBody(body: RecordBody, salt: Uint8Array): Uint8Array {
+  const { before: _before, after: _after, state: _state, splices: _splices, ...facts } = body
+  const salted = { salt: toHex(salt) }
+  return (
+    encodedIfFitting({ ...body, ...salted }) ??
+    jsonCodec.encode({ ...facts, ...salted, fields: [], lacksValues: true })
+  )
 }
 
-/** True if these are the one value that a record with this id can have. */
-export function fitsId({ id, bytes }: SignedRecord): boolean {
-  return bytes.length <= recordBytesMax && id.slice(-hashDigits) === digestOf(bytes)
+/** `sequence` orders the changes that one page makes in one millisecond. */
+export function idOf(atMs: number, sequence: number, hashed: Uint8Array): string {
+  return timePrefixOf(atMs) + sequence.toString(16).padStart(sequenceDigits, '0') + digestOf(hashed)
 }
 
-/** Returns the body of a record that fits its id, or `undefined` if it is malformed or forged. */
-export async function verifyRecord(
-  { id, bytes }: SignedRecord,
-  place: RecordPlace,
-  verify: GroupSigning['verify']
-): Promise<RecordBody | undefined> {
-  const signature = fromHex(textOf(bytes.subarray(0, signatureDigits)) ?? '')
-  const encoded = bytes.subarray(signatureDigits)
-  const body = decoded(encoded)
-  if (signature === undefined || body === undefined) return undefined
-  if (id.slice(0, -hashDigits) !== timeAndSequenceOf(body)) return undefined
-  return (await verify(body.user, statementOf(place, encoded), signature)) ? body : undefined
-}
-
-/**
- * A record is stored once for each order in which it is queried: by entry, and by time. The record
- * of a delete is also stored in the *bin*, which lists the deleted entries.
- */
-export function ordersOf({ type }: Pick<Change, 'type'>): readonly RecordOrder[] {
-  return type === 'deleted' ? ['entry', 'time', 'bin'] : ['entry', 'time']
-}
-
-/** What comes before a record's id in its key. An entry's id is hashed, since it may fill a key. */
-export function prefixOf(order: RecordOrder, entry: string): string {
-  return order === 'entry' ? digestOf(utf8(entry)) : ''
-}
+export const fitsId = (id: string, hashed: Uint8Array): boolean =>
+  id.length === idDigits && id.endsWith(digestOf(hashed))
 
 /** The beginning of the ids of the records that were made at this time. */
 export function timePrefixOf(atMs: number): string {
   return Math.max(Math.floor(atMs), 0).toString(16).padStart(timeDigits, '0')
 }
 
-function timeAndSequenceOf({ at, sequence }: Change): string {
-  return timePrefixOf(at) + sequence.toString(16).padStart(sequenceDigits, '0')
-}
+export const timeOf = (id: string): number => Number.parseInt(id.slice(0, timeDigits), 16)
 
-function digestOf(bytes: Uint8Array): string {
+/** An id without its hash, by which records are ordered. */
+export const positionOf = (id: string): string => id.slice(0, -hashDigits)
+
+/** What comes before a record's id in its item. An entry's id is hashed, since it may fill a key. */
+export const prefixOf = (entry: string): string => digestOf(utf8(entry)).slice(0, entryDigits)
+
+export const idInItem = (item: string): string => item.slice(entryDigits)
+
+export function digestOf(bytes: Uint8Array): string {
   return toHex(sha256(bytes)).slice(0, hashDigits)
 }
 
-/** The bytes that are signed. */
-function statementOf({ origin, list }: RecordPlace, body: Uint8Array): Uint8Array {
-  return concatBytes(utf8(`dynamesh history record 1\n${JSON.stringify([origin, list])}\n`), body)
+/**
+ * Returns the stored values of a record. The first begins with the id of its manifest, and with the
+ * number of further parts in one digit. Each part is a text, and no part ends inside the path of a
+ * file, so that the search for references finds it (`../files/stored-references.ts`).
+ */
+export function partsOf(manifest: string, body: Uint8Array): readonly Uint8Array[] {
+  const parts: Uint8Array[] = []
+  for (let start = 0; start < body.length;) {
+    let end = Math.min(start + partBytesMax, body.length)
+    const least = end - wordLengthMax
+    while (end > least && isInWord(String.fromCharCode(body[end] ?? 0))) end--
+    // UTF-8 marks the further bytes of a character by these two bits.
+    while (((body[end] ?? 0) & 0xc0) === 0x80) end--
+    parts.push(body.subarray(start, end))
+    start = end
+  }
+  const head = utf8(manifest + (parts.length - 1).toString(16))
+  return parts.map((part, index) => (index === 0 ? concatBytes(head, part) : part))
 }
+
+/** Reads the first of a record's stored values. */
+export function firstPartOf(bytes: Uint8Array): {
+  readonly manifest: string
+  readonly further: number
+  readonly part: Uint8Array
+} {
+  const head = textOf(bytes.subarray(0, idDigits + 1)) ?? ''
+  const further = Number.parseInt(head.slice(idDigits), 16) || 0
+  return { manifest: head.slice(0, idDigits), further, part: bytes.subarray(idDigits + 1) }
+}
+
+/** True for the characters of a file's path. */
+export const isInWord = (character: string | undefined): boolean => /[\w/]/.test(character ?? '')
 
 function encodedIfFitting(body: unknown): Uint8Array | undefined {
   try {
     const bytes = jsonCodec.encode(body)
-    return signatureDigits + bytes.length <= recordBytesMax ? bytes : undefined
+    return bytes.length <= (partsMax - 1) * partBytesMax ? bytes : undefined
   } catch {
     // The encoder refuses deep nesting, and a record nests a value one level deeper than its entry.
     return undefined
   }
 }
 
-/** Fields that format 1 does not name are ignored, so that a later release can add some. */
-function decoded(bytes: Uint8Array): RecordBody | undefined {
-  let parsed: unknown
+export const isText = (given: unknown): given is string => typeof given === 'string'
+const isTrue = (given: unknown): given is true => given === true
+const isPlace = objectOf<NonNullable<Change['from']>>({ list: isText, id: isText })
+const types: readonly unknown[] = ['added', 'edited', 'deleted', 'restored', 'moved']
+const isBody = objectOf<Omit<RecordBody, 'before' | 'after'>>({
+  entry: isText,
+  type: (given): given is Change['type'] => types.includes(given),
+  at: (given): given is number => isCount(given) && given < 16 ** timeDigits,
+  version: isCount,
+  fields: listOf(isText, Infinity),
+  state: optional(isText),
+  expiresAt: optional(isCount),
+  lacksValues: optional(isTrue),
+  isAccepted: optional(isTrue),
+  from: optional(isPlace),
+  to: optional(isPlace),
+  ends: optional(listOf(isText, Infinity)),
+  splices: optional(
+    listOf(
+      objectOf<Splice>({
+        field: isText,
+        base: optional(isText),
+        start: isCount,
+        removed: isCount,
+        inserted: isText
+      }),
+      Infinity
+    )
+  )
+})
+
+/** Unknown fields are ignored, so that a later release can add some. */
+export function decodeBody(bytes: Uint8Array): RecordBody | undefined {
   try {
-    parsed = jsonCodec.decode(bytes)
+    const body = jsonCodec.decode(bytes)
+    // The encoder refuses a depth that would overflow the stack of a comparison.
+    return isBody(body) && encodedIfFitting(body) !== undefined ? body : undefined
   } catch {
     return undefined
   }
-  const body = Object(parsed) as Partial<Record<keyof RecordBody, unknown>>
-  const isBelow = (value: unknown, max: number): boolean =>
-    typeof value === 'number' && Number.isInteger(value) && value >= 0 && value < max
-  const isWellFormed =
-    typeof body.entry === 'string' &&
-    typeof body.user === 'string' &&
-    (body.type === 'added' || body.type === 'edited' || body.type === 'deleted') &&
-    isBelow(body.at, 16 ** timeDigits) &&
-    isBelow(body.sequence, sequenceMax) &&
-    isBelow(body.version, Infinity) &&
-    Array.isArray(body.fields) &&
-    body.fields.every(field => typeof field === 'string') &&
-    (body.state === undefined || typeof body.state === 'string') &&
-    (body.expiresAt === undefined || isBelow(body.expiresAt, 2 ** 53)) &&
-    // The encoder refuses a depth that would overflow the stack of a comparison.
-    encodedIfFitting(body) !== undefined
-  return isWellFormed ? (body as RecordBody) : undefined
 }

@@ -1,40 +1,43 @@
 /**
  * One list of a collection that keeps a history, as the rest of this folder sees it.
  *
- * A history needs more than a collection's public calls give. It must see the bytes of each write,
+ * A history needs more than a collection's public calls give. It must read the events of its writes,
  * read and write an entry's raw CRDT state (a `DotStore`), and encrypt its *records* of changes
  * with the collection's keys. This class is the only one here that reaches into the store for that.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
-import type { ClearCollectionOptions, ClearResult } from '../../store/api/clearing.ts'
-import type {
-  DataTypeCollection,
-  DataTypeCollectionOptions,
-  EntryCheck
-} from '../../store/api/collections.ts'
+import type { DataTypeCollection, DataTypeCollectionOptions } from '../../store/api/collections.ts'
 import type { DataType } from '../../store/api/data-types.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { PutResult, SiblingInfo } from '../../store/api/requests.ts'
+import type { PutResult, SiblingInfo, UpdateOptions } from '../../store/api/requests.ts'
 import type { Writer } from '../../store/crdt/actors.ts'
 import { encodeStore, type DotStore } from '../../store/crdt/dot-store.ts'
 import type { BatchDependencies } from '../../store/peer/collections/batch.ts'
-import { observers } from '../../store/peer/collections/checked-format.ts'
 import { entryKey } from '../../store/peer/collections/collection-reads.ts'
-import type { EntryWriting } from '../../store/peer/collections/collection.ts'
+import type { EntryWriting, ListHistory } from '../../store/peer/collections/collection.ts'
 import {
   codecFormat,
   dataTypeFormat,
   plain,
-  type Format
+  type Format,
+  type Formats
 } from '../../store/peer/collections/formats.ts'
 import { PublicPeer } from '../../store/peer/peer.ts'
-import type { BeforeDeletes } from '../../store/peer/service/clear.ts'
+import type { EventPage, NewItem } from '../../store/peer/service/settle-events.ts'
+import { TimeSlice } from '../../store/engine/runtime/time-slice.ts'
+import { utf8 } from '../../store/support/text.ts'
 
 /** Stores bytes as they are. Wrapped in a collection's encryption, it encrypts a record. */
 const bytesFormat = codecFormat<Uint8Array>({
   codec: { encode: bytes => bytes, decode: bytes => bytes },
   merge: 'last-write-wins'
 })
+
+/** What a reader needs of a list, to fetch and decrypt its records. */
+export type RecordSource = Pick<
+  RecordedList,
+  'peer' | 'name' | 'keepMs' | 'nowMs' | 'openRecord' | 'sourceOf'
+>
 
 export class RecordedList {
   readonly peer: Peer
@@ -47,6 +50,8 @@ export class RecordedList {
   readonly options: DataTypeCollectionOptions<unknown>
   readonly #internals: BatchDependencies
   readonly #writing: EntryWriting
+  /** These formats tell the tab nothing of what they read, since an event's values may be old. */
+  readonly #formats: Formats<unknown>
 
   constructor(collection: DataTypeCollection<unknown>, keepMs: number) {
     const { peer } = Object(collection) as { peer?: unknown }
@@ -66,6 +71,8 @@ export class RecordedList {
     this.type = plain(this.options.of)
     this.#internals = internals
     this.#writing = writing
+    const format = dataTypeFormat(this.options)
+    this.#formats = internals.collections.formats(this.name, { of: this.options.of }, () => format)
   }
 
   get version(): number {
@@ -79,34 +86,41 @@ export class RecordedList {
   /**
    * An app gets a collection with a history from `keep`, as a wrapper around its plain collection.
    * This lets `peer.batch` and `moveEntry` accept that wrapper. They recognise a collection by its
-   * `update` function, so the wrapper's `update` is registered here. A batch then calls `record`
-   * for each of its writes to the wrapper.
+   * `update` function, so the wrapper's `update` is registered here. A batch then tags its writes
+   * to the wrapper.
    */
-  admitToBatches(update: object, record: NonNullable<EntryWriting['record']>): void {
-    this.#internals.collections.writings.set(update, { ...this.#writing, record })
+  admitToBatches(update: object, history: ListHistory): void {
+    this.#internals.collections.writings.set(update, { ...this.#writing, history })
   }
 
-  /** Clears as the plain collection does, and calls `before` for each page of entries. */
-  clear(options: ClearCollectionOptions | undefined, before: BeforeDeletes): Promise<ClearResult> {
-    return this.#internals.collections.clearDataType(this.#writing, options, before)
+  /** Another list, such as one that an entry has come from. Its records are opened by these keys. */
+  readonly sourceOf = (name: string): RecordSource => {
+    const { peer, keepMs, nowMs, openRecord, sourceOf } = this
+    return { peer, name, keepMs, nowMs, openRecord, sourceOf }
   }
 
-  /**
-   * Opens the same list again, so that `observe` sees the bytes of each write before it is made.
-   */
-  observed(observe: EntryCheck): DataTypeCollection<unknown> {
-    // A list's name is `COLLECTION:SCOPE:SCOPE`, with a backslash before a colon inside a scope.
-    const [name = ''] = this.name.split(':')
-    const scopes: readonly string[] = this.name.slice(name.length).match(/:(?:\\.|[^\\:])*/gs) ?? []
-    return scopes.reduce(
-      (collection, scope) => collection.in(scope.slice(1).replaceAll(/\\(.)/gs, '$1')),
-      this.peer.collection(name, this.#optionsWith(observe))
-    )
+  newTimeSlice(): TimeSlice {
+    return new TimeSlice(this.#internals.engineLink.clock)
+  }
+
+  async readEvents(after: string | undefined): Promise<EventPage> {
+    const page = await this.#internals.engineLink.call('readEvents', {}, utf8(this.name), after)
+    return page ?? { events: [], hasMore: false }
+  }
+
+  /** Resolves to false if another tab has settled one of the events first. */
+  async settleEvents(ids: readonly string[], items: readonly NewItem[]): Promise<boolean> {
+    const { engineLink } = this.#internals
+    return (await engineLink.call('settleEvents', {}, utf8(this.name), ids, items)) === true
+  }
+
+  decode(id: string, siblings: readonly SiblingInfo[]): ReturnType<Format<unknown>['read']> {
+    return this.#formats(id).read(siblings)
   }
 
   /** The merged CRDT state of an entry's siblings. Throws if one cannot be read. */
   storeOf(id: string, siblings: readonly SiblingInfo[]): DotStore | undefined {
-    return this.#writing.formats(id).store?.(siblings)
+    return this.#formats(id).store?.(siblings)
   }
 
   /** The value of a CRDT state, after `upgrade` and the schema, or `undefined` if it has none. */
@@ -120,20 +134,19 @@ export class RecordedList {
    */
   async writeStore(
     id: string,
-    observe: EntryCheck,
     next: (store: DotStore | undefined, writer: Writer) => DotStore,
-    expiresAt?: number
+    options: UpdateOptions
   ): Promise<PutResult> {
     const { collections, editor } = this.#internals
     const inner = dataTypeFormat(this.options)
     const write: Format<unknown>['write'] = (siblings, _value, writer) =>
       encodeStore(next(inner.store?.(siblings), writer))
-    const formats = collections.formats<unknown>(this.name, this.#optionsWith(observe), () => ({
+    const formats = collections.formats<unknown>(this.name, this.options, () => ({
       ...inner,
       write
     }))
     const change = { isPut: false, valueAfter: () => undefined }
-    return editor.write(entryKey(this.name, id), formats(id, expiresAt), change, { expiresAt })
+    return editor.write(entryKey(this.name, id), formats(id, options.expiresAt), change, options)
   }
 
   /**
@@ -162,18 +175,5 @@ export class RecordedList {
   #recordFormat(recordList: string, item: string): Format<Uint8Array> {
     const { of } = this.options
     return this.#internals.collections.formats(recordList, { of }, () => bytesFormat)(item)
-  }
-
-  /** The collection's options, with a `check` that runs the app's own check and then `observe`. */
-  #optionsWith(observe: EntryCheck): DataTypeCollectionOptions<unknown> {
-    const check: EntryCheck = write => {
-      const answer = this.options.check?.(write)
-      observe(write)
-      return answer
-    }
-    // Without a check of the app, this one only observes. Listing it in `observers` makes the write
-    // go exactly as it would without any check.
-    if (this.options.check === undefined) observers.add(check)
-    return { ...this.options, check }
   }
 }

@@ -28,36 +28,48 @@ import { edited } from '../../store/crdt/edit.ts'
 import { isFieldOrKey } from '../../store/crdt/moves.ts'
 import { validated } from '../../store/crdt/schema.ts'
 import { mustKeepSources } from '../../store/crdt/upgrade-sources.ts'
+import type { WriteCause } from '../../store/support/event-tag.ts'
 import { fieldsOf } from '../../store/support/difference.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
 import { hasFixedFields } from './line.ts'
-import type { PeerHistory } from './queries.ts'
+import type { Reader } from './reader.ts'
 import type { Change } from './record.ts'
 import type { RecordedList } from './recorded-list.ts'
+
+/** Makes a write with these options, and resolves when its record is stored too. */
+export type RecordedWrite = <Options, Result>(
+  options: Options,
+  write: (tagged: Options) => Promise<Result>,
+  cause?: Omit<WriteCause, 'at'>
+) => Promise<Result>
 
 /** Is thrown inside a write to cancel it, if the entry already is as it was before the change. */
 class NothingToRestore extends Error {}
 
 /** Resolves to false if there was nothing to undo. The undo leaves a history record of its own. */
 export async function restore(
-  { reader, recorder }: PeerHistory,
+  reader: Reader,
   list: RecordedList,
-  line: SignedLine
+  line: SignedLine,
+  recorded: RecordedWrite
 ): Promise<boolean> {
   const { id, entry, type, fields } = Object(line) as Partial<SignedLine>
   if (typeof id !== 'string' || typeof entry !== 'string' || !Array.isArray(fields))
     throw new StoreError('ERR_OPTIONS', 'restore needs a line, as lines() or bin() has given it.')
-  if (type === 'added')
-    return (await recorder.record(list, observe => list.observed(observe).delete(entry))).existed
+  if (type === 'added' || type === 'restored')
+    return (await recorded({}, options => list.plain.delete(entry, options))).existed
+  if (type === 'moved') throw cannotRestore('It is a move. Take the entry back with moveEntry.')
   if (line.lacksValues === true) throw cannotRestore('Its record lacks the earlier value.')
-  const deleted = type === 'deleted' ? (await reader.record(list, line))?.body : undefined
+  const deleted = type === 'deleted' ? (await reader.record(list, entry, id))?.body : undefined
   const restored = (present: DotStore | undefined, writer: Writer): DotStore =>
     type === 'deleted'
       ? undeleted(deleted, present, list.nowMs)
       : withEarlierFields(list, line, present, writer)
   try {
-    await recorder.record(list, observe =>
-      list.writeStore(entry, observe, restored, deleted?.expiresAt)
+    await recorded(
+      { expiresAt: deleted?.expiresAt },
+      options => list.writeStore(entry, restored, options),
+      deleted && { isRestore: true }
     )
     return true
   } catch (error) {
@@ -76,7 +88,7 @@ function undeleted(
 ): DotStore {
   if (present !== undefined) throw new NothingToRestore()
   if (deleted?.state === undefined)
-    throw cannotRestore('Its record has expired, or is of another list.')
+    throw cannotRestore('Its record has expired, was erased, or is of another list.')
   if ((deleted.expiresAt ?? Infinity) <= nowMs) throw cannotRestore('Its entry has expired.')
   return decodeStoreText(deleted.state)
 }

@@ -9,17 +9,18 @@
  */
 
 /**
- * A record is stored in one list for each way to query it: by its entry, by time, and, for a
- * delete, in the *bin*, the list of deleted entries.
+ * A record is stored by its `'entry'`, with each further `'part'` of a large one. The manifests that
+ * sign the records are stored by `'time'`, and those with a delete also in the `'bin'`. In format 1,
+ * a record itself is in the lists by entry, by time and in the bin.
  */
-export type RecordOrder = 'entry' | 'time' | 'bin'
+export type RecordOrder = 'entry' | 'part' | 'time' | 'bin'
 
 /**
  * Returns the name of the list that has the records of `list` in this order. The prefix `dynamesh.`
  * marks it as the library's own, so its items do not count among a user's unsent edits.
  */
-export function recordListOf(list: string, order: RecordOrder): string {
-  return `dynamesh.history.1.${order}.${list}`
+export function recordListOf(list: string, order: RecordOrder, format: 1 | 2 = 2): string {
+  return `dynamesh.history.${format}.${order}.${list}`
 }
 
 /** The name of the collection whose records a list has, or `undefined` for any other list. */
@@ -34,5 +35,12 @@ export type OpenRecord = (
   stored: Uint8Array
 ) => Uint8Array | undefined
 
-/** For each peer, how to decrypt the records of each collection whose history this page keeps. */
-export const recordOpeners: WeakMap<object, Map<string, OpenRecord>> = new WeakMap()
+/** What the other features of a group may know of a peer's history. */
+export interface SharedHistory {
+  /** How to decrypt the records of each collection whose history this page keeps, by its name. */
+  readonly openers: Map<string, OpenRecord>
+  /** Makes the records of all tagged writes so far. It is absent if the peer cannot sign. */
+  readonly flush?: () => Promise<unknown>
+}
+
+export const peerHistories: WeakMap<object, SharedHistory> = new WeakMap()

@@ -5,6 +5,7 @@
  * cannot supply options. A getter that throws is reported as an invalid option, not as an internal
  * error.
  */
+import { eventTag } from './event-tag.ts'
 import { writeStep } from './write-step.ts'
 import { didYouMean } from '../../dynamo/core/text/did-you-mean.ts'
 import { StoreError, type ErrorCode } from '../../dynamo/core/errors.ts'
@@ -20,6 +21,7 @@ import { startsFrozen } from './starts-frozen.ts'
 /** Options that the library passes to itself. They are symbols, and are not reported as unknown. */
 const privateOptions: readonly symbol[] = [
   writeStep,
+  eventTag,
   omitsExpiry,
   resolutionOption,
   startsFrozen,

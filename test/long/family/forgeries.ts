@@ -11,16 +11,14 @@ async function digestOf(text: string): Promise<string> {
   return digits.join('').slice(0, 32)
 }
 
-/** Copies each record of "recipes" under the victim's id, and puts the copy beside the original too. */
+/** Copies each manifest of "recipes" under the victim's id, and puts the copy beside the original too. */
 export async function forgeRecords(peer: Peer, victimId: string): Promise<number> {
   const list = recordListOf('recipes', 'time')
   const { entries } = await peer.range(list, { limit: 1000 })
   for (const { itemText: id = '', texts } of entries) {
     const [original = ''] = texts
     const body = JSON.parse(original.slice(signatureDigits)) as object
-    const forged =
-      original.slice(0, signatureDigits) +
-      JSON.stringify({ ...body, entry: 'recipe forged', user: victimId })
+    const forged = original.slice(0, signatureDigits) + JSON.stringify({ ...body, user: victimId })
     for (const item of [id, id.slice(0, stampDigits) + (await digestOf(forged))])
       await peer.put([list, item], null, forged)
   }

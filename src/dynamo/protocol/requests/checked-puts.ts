@@ -32,7 +32,8 @@ import {
 import type {
   Validator,
   CompanionWrite,
-  WriteCapture,
+  LocalRowWrite,
+  PutCapture,
   AcceptedWrite,
   Verdict,
   WriteCheck
@@ -60,7 +61,7 @@ interface ClientPut {
   readonly put: PutCall
   readonly validator: Validator | undefined
   /** Records the write for a history or a hook, if its key has one. */
-  readonly capture: WriteCapture | undefined
+  readonly capture: PutCapture | undefined
   readonly hasReadForCapture?: true
   readonly deadlineMs: number
   readonly reply: (answer: PutAnswer) => void
@@ -111,7 +112,8 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
   ): void {
     const { writeCheck } = this.dependencies
     const validator = grants && writeCheck.validator
-    const capture = writeCheck.capture?.covers(put.key) === true ? writeCheck.capture : undefined
+    const capture =
+      put.capture ?? (writeCheck.capture?.covers(put.key) === true ? writeCheck.capture : undefined)
     // A *label* in a grant tells the application's validator who the client is. A server without a
     // validator cannot check the writes of such a client, so it tells it to try again later.
     if (validator === undefined && grants !== undefined && hasLabels(grants))
@@ -149,11 +151,14 @@ export class CheckedPuts extends Machine<CheckedPutsDependencies> {
     }
     const admits: Admits = (copy, delta, written) => this.#admits(attempt, copy, delta, written)
     const companions = (): readonly CompanionWrite[] =>
-      (attempt.accepted && capture?.companionsOf(attempt.accepted)) ?? []
+      (attempt.accepted && capture?.companionsOf?.(attempt.accepted)) ?? []
+    const rows = (): readonly LocalRowWrite[] =>
+      (attempt.accepted && capture?.rowsOf?.(attempt.accepted)) ?? []
     const answered = (answer: PutAnswer): void => this.#onAnswer(attempt, answer)
     coordinator.start(client, { ...put, timeoutMs: this.#leftMs(call) }, answered, {
       admits,
-      companions
+      companions,
+      rows
     })
   }
 

@@ -18,7 +18,7 @@ import { none } from '../../core/containers/short-list.ts'
 import { requestOf, type PeerId, type RequestId } from '../../core/identifiers.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import { nothingSeen } from '../../core/versions/record.ts'
-import type { CompanionWrite } from '../../core/write-check.ts'
+import type { CompanionWrite, LocalRowWrite } from '../../core/write-check.ts'
 import type { Admits, MintListener, ReplicaOperations } from '../replica/replica-operation.ts'
 import type { RowWrite } from '../replica/row-operation.ts'
 import type { PutCall } from '../wire/messages.ts'
@@ -30,9 +30,11 @@ export interface PutCheck {
   readonly admits: Admits
   /** The companion writes of the write that was admitted last (`dynamo/core/write-check.ts`). */
   readonly companions: () => readonly CompanionWrite[]
+  /** The local rows that go into that write's commit. */
+  readonly rows: () => readonly LocalRowWrite[]
 }
 
-export const unchecked: PutCheck = { admits: () => true, companions: () => none }
+export const unchecked: PutCheck = { admits: () => true, companions: () => none, rows: () => none }
 
 export type CommitListener = Omit<MintListener, 'admits' | 'settled'>
 
@@ -64,6 +66,7 @@ export class WriteCommit implements LocalCommit {
   readonly #request: RequestId
   readonly #check: PutCheck
   #companionRows: readonly RowWrite[] = none
+  #localRows: readonly LocalRowWrite[] = none
 
   constructor(dependencies: CommitDependencies, request: RequestId, check: PutCheck) {
     this.#dependencies = dependencies
@@ -86,8 +89,8 @@ export class WriteCommit implements LocalCommit {
       // The rows that `hints` returns go into the write's commit, so the companions' rows join them.
       hints: record => {
         const own = listener.hints(record)
-        if (this.#companionRows === none) return own
-        return [...own, ...this.#companionRows.flatMap(({ batch }) => batch)]
+        if (this.#isAlone) return own
+        return [...own, ...this.#localRows, ...this.#companionRows.flatMap(({ batch }) => batch)]
       },
       settled: () => this.#companionRows.forEach(({ done }) => done?.()),
       refused: reason => listener.refused(reason),
@@ -105,7 +108,12 @@ export class WriteCommit implements LocalCommit {
         this.#commitOf(companion, dot),
         companion.onStored
       )
-    return this.#companionRows === none ? 'alone' : 'shared'
+    this.#localRows = this.#check.rows()
+    return this.#isAlone ? 'alone' : 'shared'
+  }
+
+  get #isAlone(): boolean {
+    return this.#companionRows === none && this.#localRows.length === 0
   }
 
   /** A companion writes nothing by itself: it adds its rows to this commit. */

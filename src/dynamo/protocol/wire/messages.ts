@@ -19,6 +19,7 @@
  * An *origin* names the data set that a replica holds. A replica that meets a larger one with
  * another origin *awaits* that origin until it has downloaded the data.
  */
+import type { PutCapture } from '../../core/write-check.ts'
 import { concatBytes } from '../../core/bytes/bytes.ts'
 import { Reader, type Writer } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
@@ -899,6 +900,8 @@ export type PutCall = Omit<
    * tries again sets this field. It does not go on the wire.
    */
   readonly notHere?: 'once-forwarded' | 'ever' | undefined
+  /** Takes the place of the application's capture. It does not go on the wire either. */
+  readonly capture?: PutCapture | undefined
 }
 export type Reply = MessageOf<
   { [Type in keyof Table]: Table[Type]['from'] extends 'asked' ? Type : never }[keyof Table]

@@ -31,6 +31,10 @@ import { deviceOf, originOf } from '../../../store/crdt/actors.ts'
 import { decodeStore } from '../../../store/crdt/dot-store.ts'
 import { firstVisitSeal } from '../../../store/mailbox/member/handover.ts'
 import { PublicPeer } from '../../../store/peer/peer.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { eventTag, type WriteCause } from '../../../store/support/event-tag.ts'
+import { peerHistories, recordListOf } from '../../../store/support/history-lists.ts'
+import { textOf } from '../../../store/support/text.ts'
 import { keyBytes } from '../../../store/support/key-input.ts'
 import { currentEntries } from '../cards/directory.ts'
 import { isReserved } from '../../../store/support/reserved-keys.ts'
@@ -197,8 +201,25 @@ export async function accept(
     seen
   )
   const options = { requestId: id, until: 'saved here' } as const
+  const tagged = { ...options, [eventTag]: await tagFor(peer, key) }
   if (value !== undefined && !lacksOnlyFile)
-    await peer.put(key, context, value, { ...options, expiresAt: edit.expiresAtMs })
-  else if (replaced.length > 0) await peer.delete(key, context, options)
+    await peer.put(key, context, value, { ...tagged, expiresAt: edit.expiresAtMs })
+  else if (replaced.length > 0) await peer.delete(key, context, tagged)
   await peer.put([receiptList, id], null, '', options)
+}
+
+/**
+ * Returns the tag that gives an accepted edit its line, if its list has a history. This page may
+ * not have kept that list yet, so stored records count too. The line then follows when it does.
+ */
+async function tagFor(peer: Peer, key: Uint8Array): Promise<string | undefined> {
+  const history = peerHistories.get(peer)
+  const list = textOf(partsOf(key)?.[0] ?? new Uint8Array())
+  if (history?.flush === undefined || !list) return undefined
+  const hasRecords = async (format: 1 | 2): Promise<boolean> =>
+    (await peer.range(recordListOf(list, 'time', format), { limit: 1, r: 1 })).entries.length > 0
+  const isKept = history.openers.has(list.replace(/:.*/s, ''))
+  if (!isKept && !(await hasRecords(2)) && !(await hasRecords(1))) return undefined
+  const at = Math.floor(PublicPeer.internalsOf(peer).editor.nowMs)
+  return JSON.stringify({ at, isAccepted: true } satisfies WriteCause)
 }

@@ -9,6 +9,7 @@
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import type { People, UnsentEdit } from '../../api/people.ts'
+import { peerHistories } from '../../../store/support/history-lists.ts'
 import { OptionReader } from '../../../store/support/option-reader.ts'
 import { accept, withMissingEdits, type MissingEdit } from './accept-edits.ts'
 import { encodeEdits, shownEdit } from '../formats/edits-file.ts'
@@ -71,6 +72,7 @@ export function editCalls(host: PeopleHost, attachments?: Attachments): EditCall
         // write. So `accept` ignores the dots that belong to members.
         const isMemberDot = await memberDotTest(host, peer, await groupWithId(host, id))
         for (const edit of chosen) await accept(peer, edit, isMemberDot)
+        await peerHistories.get(peer)?.flush?.()
         // This waits for the accepted edits to reach the mailbox. They are stored on this device,
         // so the call succeeds even if they do not get there in time.
         await hasUploaded(host, peer)

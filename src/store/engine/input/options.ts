@@ -2,6 +2,8 @@
  * The options of a peer and of its requests: read once, checked once, all problems reported
  * together.
  */
+import type { PutCapture } from '../../../dynamo/core/write-check.ts'
+import { eventTagOf } from '../../support/event-tag.ts'
 import { newHooks, type PeerHooks } from '../../extension/hooks.ts'
 import { isStep } from '../../support/write-step.ts'
 import { type RequestId, isKeyId, type PeerId } from '../../../dynamo/core/identifiers.ts'
@@ -437,6 +439,10 @@ export interface CheckedRequestOptions {
    * the outbox must not coalesce them (`store/support/write-step.ts`).
    */
   readonly isStep?: true | undefined
+  /** Asks for a change event of the write (`store/support/event-tag.ts`). */
+  readonly eventTag?: string | undefined
+  /** What the running peer adds to the commit of a direct write of its own. */
+  readonly capture?: PutCapture
   /**
    * The writes that the user has edited in a server-rendered page. This device may not have them
    * yet, and the edit must supersede them all the same.
@@ -514,6 +520,7 @@ export function checkRequestOptions(
     until: untilOption(reader),
     author,
     isStep: isStep(options),
+    eventTag: eventTagOf(options),
     omitsExpiry: (options as { [omitsExpiry]?: Omission } | undefined)?.[omitsExpiry],
     named: reader.names
   }

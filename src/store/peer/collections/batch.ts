@@ -32,7 +32,7 @@ import {
   mustBeChange,
   type Collections,
   type EntryWriting,
-  type Recording
+  type ListHistory
 } from './collection.ts'
 import { mustNameExpiry, mustNameExpiryOfUndo } from '../../support/named-expiry.ts'
 import type { Writer } from '../../crdt/actors.ts'
@@ -62,8 +62,8 @@ export interface Step {
   expiryIntent?: ExpiryIntent | undefined
   /** Only for the delete of an entry. */
   readonly noteDelete?: Format<unknown>['noteDelete']
-  /** Only for an entry with a history. */
-  readonly recording?: Recording | undefined
+  /** Only for an entry with a history (`CollectedBatch.tagFor`). */
+  readonly eventTag?: string | undefined
 }
 
 /** The steps of a key make one write, which has named its expiry if any of them has. */
@@ -108,7 +108,7 @@ interface BatchEntry {
   readonly id: unknown
   readonly format: Format<unknown>
   readonly encode: EntryWriting['encode']
-  readonly recording: Recording | undefined
+  readonly eventTag: string | undefined
   /** Begins an edit of the entry. */
   readonly newWriter: () => Writer
 }
@@ -169,14 +169,7 @@ async function collectAndWrite(
       batch.reportDeletesAt(question.from + index, siblings)
       pending[question.from + index]?.setRequest(plan.requestId)
     }
-    const writes = question.rounds.map((round, index) =>
-      batch.writeAt(question.from + index, round)
-    )
-    if (batch.recordsOfDeletes.length === 0) return writes
-    await Promise.all(batch.recordsOfDeletes.splice(0))
-    // A peer that is stopping finishes this call, but may have refused those records.
-    engineLink.mustRun()
-    return writes
+    return question.rounds.map((round, index) => batch.writeAt(question.from + index, round))
   }
   try {
     // The call begins after any running `clear` of its lists, and ends only when the follow-up
@@ -196,13 +189,11 @@ async function collectAndWrite(
 
 class CollectedBatch {
   readonly dependencies: BatchDependencies
-  /** The history records that `writeAt` has begun, and that must be stored before their deletes. */
-  readonly recordsOfDeletes: Promise<unknown>[] = []
   readonly #keySteps: KeySteps[] = []
   readonly #byName = new Map<string, KeySteps>()
   readonly #writers: Writer[] = []
-  readonly #recordings: Recording[] = []
-  readonly #outcome = Promise.withResolvers<BatchResult>()
+  /** The histories of the lists that the batch writes. */
+  readonly #histories = new Map<string, ListHistory>()
   #steps = 0
   #bytes = 0
   /** The size of the values that were copied while the application's function ran. */
@@ -318,15 +309,15 @@ class CollectedBatch {
     for (const step of steps) {
       const value = withKeyInErrors(batchKey.key, () => step.valueAfter(current, round))
       if (value === 'unchanged') continue
-      const recordOfDelete = step.recording?.observe(current, value)
-      if (recordOfDelete !== undefined) this.recordsOfDeletes.push(recordOfDelete)
       const expiresAtMs = step.expiresAtMs ?? keptExpiryMs(current)
       // The key's write is a rewrite only if no step has changed the value or the expiry.
       const mayBeRewrite =
         step.isUpdate && step.expiresAtMs === undefined && (!write || write.yieldsTo !== undefined)
       const yieldsTo = mayBeRewrite && value ? rewrites.get(value) : undefined
       const isStep = steps.some(({ format }) => format?.isStep)
-      write = { ...plan, value, expiresAtMs, isStep, yieldsTo, expiryIntent: expiryIntentOf(steps) }
+      const expiryIntent = expiryIntentOf(steps)
+      const eventTag = step.eventTag ?? write?.eventTag
+      write = { ...plan, value, expiresAtMs, isStep, yieldsTo, expiryIntent, eventTag }
       // With a `base`, the outbox can rebase a rejected write, which keeps only this device's own
       // edits. A moved entry must arrive whole, so its write gets no `base`.
       if (step.isMove) write = { ...write, base: undefined }
@@ -344,9 +335,19 @@ class CollectedBatch {
 
   /** Ends as `writing` does, once the history records of the batch's writes are stored too. */
   withRecords(writing: Promise<BatchResult>): Promise<BatchResult> {
-    if (this.#recordings.length === 0) return writing
-    this.#outcome.resolve(writing)
-    return Promise.all(this.#recordings.map(({ stored }) => stored)).then(() => writing)
+    if (this.#histories.size === 0) return writing
+    return writing.finally(() =>
+      Promise.all(Array.from(this.#histories.values(), ({ record }) => record()))
+    )
+  }
+
+  /** Returns the tag for a write of this list, if the list has a history. */
+  tagFor(
+    { list, history }: EntryWriting,
+    cause?: Parameters<ListHistory['tagOf']>[0]
+  ): string | undefined {
+    if (history !== undefined) this.#histories.set(list, history)
+    return history?.tagOf(cause)
   }
 
   #checkLimits(): void {
@@ -356,9 +357,10 @@ class CollectedBatch {
   #addEntryStep(
     kind: keyof Batch,
     key: Uint8Array,
-    { list, formats, encode, record }: EntryWriting,
+    writing: EntryWriting,
     [id, valueOrChange, options]: readonly unknown[]
   ): void {
+    const { list, formats, encode } = writing
     const entry = kind === 'delete' ? entryKey(list, id) : listedKey(list, id)
     const format = formats(id as string, (options as BatchEntryOptions | undefined)?.expiresAt)
     const newWriter = (): Writer => {
@@ -366,9 +368,7 @@ class CollectedBatch {
       this.#writers.push(writer)
       return writer
     }
-    const recording = record?.(id as string, this.#outcome.promise)
-    if (recording !== undefined) this.#recordings.push(recording)
-    const target = { key, list, id, format, encode, recording, newWriter }
+    const target = { key, list, id, format, encode, eventTag: this.tagFor(writing), newWriter }
     switch (kind) {
       case 'put':
         return this.#addEntryPut(target, valueOrChange, options)
@@ -380,7 +380,7 @@ class CollectedBatch {
   }
 
   #addEntryPut(
-    { key, list, id, format, encode, recording, newWriter }: BatchEntry,
+    { key, list, id, format, encode, eventTag, newWriter }: BatchEntry,
     value: unknown,
     options: unknown
   ): void {
@@ -416,14 +416,14 @@ class CollectedBatch {
       expiresAtMs: expiresAtMs ?? 0,
       expiryIntent: expiresAtMs === undefined ? 'omitted' : 'named',
       format,
-      recording
+      eventTag
     }
     if (finalBytes) checkUndo(step, expiresAtMs, format.expiryOfUndone?.(covered, value))
     this.add(batchKey, step)
   }
 
   #addEntryUpdate(
-    { key, format, recording, newWriter }: BatchEntry,
+    { key, format, eventTag, newWriter }: BatchEntry,
     change: unknown,
     options: unknown
   ): void {
@@ -447,11 +447,11 @@ class CollectedBatch {
         siblings.every(isAtOwners)
       return isStored && expiresAtMs === undefined ? 'unchanged' : bytes
     }
-    const step: Step = { valueAfter, expiresAtMs, format, recording, isUpdate: true }
+    const step: Step = { valueAfter, expiresAtMs, format, eventTag, isUpdate: true }
     this.add({ key, waitPolicy: this.#waitPolicy('update', key) }, step)
   }
 
-  #addEntryDelete({ key, format, recording }: BatchEntry): void {
+  #addEntryDelete({ key, format, eventTag }: BatchEntry): void {
     const valueAfter: Step['valueAfter'] = siblings => {
       // An entry that this tab cannot decrypt is not deleted.
       const error = format.sealed === undefined ? undefined : format.read(siblings).error
@@ -461,7 +461,7 @@ class CollectedBatch {
     }
     this.add(
       { key, waitPolicy: this.#waitPolicy('delete', key) },
-      { valueAfter, noteDelete: format.noteDelete, format, recording }
+      { valueAfter, noteDelete: format.noteDelete, format, eventTag }
     )
   }
 

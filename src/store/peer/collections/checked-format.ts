@@ -19,12 +19,6 @@ import type { Format } from './formats.ts'
  */
 const validatedEdits = new WeakMap<Writer, { readonly isPut: boolean }>()
 
-/**
- * The checks that only watch writes, and refuse none. A write with such a check goes exactly as it
- * would without one: malformed siblings are not left out, and a put is not retried as an update.
- */
-export const observers: WeakSet<EntryCheck> = new WeakSet()
-
 export function checkedFormat<Value>(
   format: Format<Value>,
   check: EntryCheck,
@@ -45,7 +39,6 @@ export function checkedFormat<Value>(
         validatedEdits.set(writer, asWriter)
         return bytes
       }
-      if (observers.has(check)) return write(allSiblings, writer)
       // A put ignores malformed siblings, so that it can repair the entry.
       const siblings = writer.isPut
         ? allSiblings.filter(each => format.read([each]).error?.code !== 'ERR_VALUE_MALFORMED')

@@ -10,7 +10,7 @@ import type { KeyPart } from '../../api/keys.ts'
 import { partBytes } from '../../support/key-input.ts'
 import { OptionReader } from '../../support/option-reader.ts'
 import { checkRequestOptions, waitOptions } from '../../engine/input/options.ts'
-import type { BeforeDeletes, PageHooks } from '../service/clear.ts'
+import type { ClearedPage, OnPage } from '../service/clear.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 
 export class Clearings {
@@ -38,14 +38,14 @@ export class Clearings {
     list: string,
     listOf: (group: string) => string,
     options: ClearCollectionOptions | undefined,
-    hooks?: PageHooks
+    onPage?: OnPage
   ): Promise<ClearResult> {
     const reader = new OptionReader('clear options', options, ['groups', 'w', ...waitOptions])
     if (!Array.isArray(reader.get('groups') ?? []))
       reader.problem('ERR_OPTIONS', 'groups must be an array of names')
     reader.finish()
     const { groups, ...request } = options ?? {}
-    return this.#clear([list, ...(groups ?? []).map(listOf)], request, hooks)
+    return this.#clear([list, ...(groups ?? []).map(listOf)], request, onPage)
   }
 
   /** True while a write of this key has to wait. */
@@ -68,38 +68,15 @@ export class Clearings {
     )
   }
 
-  #clear(
-    given: readonly KeyPart[],
-    options: ClearOptions,
-    { before, onPage }: PageHooks = {}
-  ): Promise<ClearResult> {
+  #clear(given: readonly KeyPart[], options: ClearOptions, onPage?: OnPage): Promise<ClearResult> {
     const lists = given.map(partBytes)
     this.#engineLink.mustRun()
     const request = checkRequestOptions(this.#engineLink.options, 'delete', options)
-    // The caller may give two hooks, which get each page of items that is about to be deleted.
-    // `before` must finish before the page is deleted, and `onPage` only watches. The engine may
-    // run in another tab, so it reaches both hooks through one callback, `back`. `showsPages` tells
-    // the engine whether to wait for that callback.
-    const back: BeforeDeletes = async page => {
-      onPage?.(page)
-      if (before === undefined) return
-      await before(page)
-      // A peer that is stopping refuses new calls, but finishes a clear that is under way. So it
-      // may have refused the writes that `before` has made. This throws in that case, which ends
-      // the clear before the page is deleted.
-      this.#engineLink.mustRun()
-    }
-    const showsPages = before === undefined ? 'unawaited' : 'awaited'
+    const back = async (page: ClearedPage): Promise<void> => onPage?.(page)
     return this.#enqueue(lists.map(toMapKey), () =>
-      (before ?? onPage) === undefined
+      onPage === undefined
         ? this.#engineLink.call('clear', request, lists, request)
-        : this.#engineLink.call(
-            'clear',
-            { signal: request.signal, back },
-            lists,
-            request,
-            showsPages
-          )
+        : this.#engineLink.call('clear', { signal: request.signal, back }, lists, request, true)
     )
   }
 

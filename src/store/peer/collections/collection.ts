@@ -11,6 +11,7 @@
  * sync state. A *blind* write does not depend on the stored value.
  */
 import { currentUpdateGuard } from '../../extension/write-author.ts'
+import type { WriteCause } from '../../support/event-tag.ts'
 import { writeStep } from '../../support/write-step.ts'
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
@@ -77,7 +78,7 @@ import type { Strays } from './strays.ts'
 import { asEntryPut, mustNameExpiry, mustNameExpiryOfUndo } from '../../support/named-expiry.ts'
 import type { Notices } from './notices.ts'
 import type { ContextInput } from '../../api/keys.ts'
-import type { BeforeDeletes, ClearedPage, PageHooks } from '../service/clear.ts'
+import type { ClearedPage, OnPage } from '../service/clear.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 import { isFullyReplicated } from '../../../dynamo/core/ring/full-replication.ts'
 
@@ -102,22 +103,15 @@ export interface EntryWriting {
   readonly formats: Formats<unknown>
   /** Only with a codec: checks a value, and gives its bytes before any encryption. */
   readonly encode?: (value: unknown) => Uint8Array
-  /** Only with a history: records one write of an entry, in the batch that has this outcome. */
-  readonly record?: (id: string, outcome: Promise<unknown>) => Recording
+  readonly history?: ListHistory
 }
 
-/** The history record of one write, within a call that writes many entries. */
-export interface Recording {
-  /**
-   * Is told what the write replaces, and its bytes, which a delete lacks. The record of a delete is
-   * the only copy of its entry, so the delete must wait for the promise that it gets.
-   */
-  readonly observe: (
-    siblings: readonly SiblingInfo[],
-    value: Uint8Array | undefined
-  ) => Promise<unknown> | undefined
-  /** Resolves when the record is stored, or withdrawn after a failed call. It never rejects. */
-  readonly stored: Promise<unknown>
+/** What a batch needs of a collection with a history. */
+export interface ListHistory {
+  /** The tag of a write that is called now (`../../support/event-tag.ts`). */
+  readonly tagOf: (cause?: Omit<WriteCause, 'at'>) => string
+  /** Makes the records of the writes so far. It never rejects. */
+  readonly record: () => Promise<void>
 }
 
 /** Ends an update whose change leaves the entry as it is. */
@@ -190,16 +184,12 @@ export class Collections {
     }
   }
 
-  /**
-   * `clear` of a collection with a data type. A collection with a history passes the hook `before`,
-   * to record the entries before they are deleted.
-   */
-  clearDataType(
-    { list, formats, options: given }: EntryWriting,
-    options: ClearCollectionOptions | undefined,
-    before?: BeforeDeletes
+  #clearDataType<Value>(
+    list: string,
+    formats: Formats<unknown>,
+    definition: DataTypeCollectionOptions<Value>,
+    options: ClearCollectionOptions | undefined
   ): Promise<ClearResult> {
-    const definition = given as DataTypeCollectionOptions<unknown>
     const { editor } = this.#dependencies
     return this.amending.after(async () => {
       const lists = (): readonly string[] => [
@@ -212,7 +202,7 @@ export class Collections {
         for (const { itemText: id, siblings } of page.items)
           if (id !== undefined) cleared(id).noteDelete?.(siblings)
       }
-      const result = await this.#clear(list, formats, options, { before, onPage })
+      const result = await this.#clear(list, formats, options, onPage)
       for (const each of lists())
         for (const cache of [this.#counts, this.#fields]) cache.markCleared(each, editor.nowMs)
       return result
@@ -229,11 +219,11 @@ export class Collections {
     list: string,
     formats: Formats<unknown>,
     options: ClearCollectionOptions | undefined,
-    hooks?: PageHooks
+    onPage?: OnPage
   ): Promise<ClearResult> {
     formats('').check?.(undefined)
     const listOf = (scope: string): string => scopeOf(list, scope)
-    return this.#dependencies.clearings.clearCollection(list, listOf, options, hooks)
+    return this.#dependencies.clearings.clearCollection(list, listOf, options, onPage)
   }
 
   #keyToWrite(list: string, id: string): Key {
@@ -263,7 +253,7 @@ export class Collections {
       type,
       version: definition.version,
       in: scope => this.#dataTypeCollection(scopeOf(list, scope), definition),
-      clear: options => this.clearDataType({ list, formats, options: definition }, options),
+      clear: options => this.#clearDataType(list, formats, definition, options),
       put: async (id, value, options) => {
         const key = this.#keyToWrite(list, id)
         const copy = editor.preparing(key, () => jsonCopy(value))

@@ -35,8 +35,8 @@ const unchanged = (value: unknown): unknown => value
  * delete at the source and to add at the destination. If two users make the same move, the second
  * finds the entry at the destination already, and so needs the right to edit it there.
  *
- * Files, shared text and the entry's history stay where they are. Histories and hooks see a delete
- * and a new entry. A model refuses to move a file's reference to another team or user, so replace it
+ * Files, shared text and the entry's history stay where they are. A server's histories and hooks see a delete
+ * and a new entry, and a group's history has two lines `'moved'`. A model refuses to move a file's reference to another team or user, so replace it
  * in `change` with one from `files.copy`. To publish only chosen fields, `put` them instead.
  *
  * @example await moveEntry(items, 'milk', { to: items.in('bought'), change: item => ({ ...item, done: true }) })
@@ -118,6 +118,7 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
   }
   const arrival: Step = {
     isMove: true,
+    eventTag: collected.tagFor(to, { from: { list: from.list, id: from.id } }),
     expiryIntent: expiresAtMs === undefined ? undefined : 'named',
     valueAfter: siblings => {
       if (departure === undefined) return 'unchanged'
@@ -143,9 +144,10 @@ function addMove(batch: Batch, collection: unknown, id: string, options: unknown
   const shown = edits.shown(from.key)
   const isFresh = shown?.isEditable === true && hasValue(shown.siblings)
   const route = routeOf(from, to, hasChange)
+  const eventTag = collected.tagFor(from, { to: { list: to.list, id: to.id } })
   collected.add(
     { key: from.key, waitPolicy: isFresh ? 'never' : 'always', route },
-    { isMove: true, format: source, valueAfter: takeFromSource }
+    { isMove: true, format: source, valueAfter: takeFromSource, eventTag }
   )
   collected.add({ key: to.key, waitPolicy: 'drafted' }, arrival)
   hasDestination = true

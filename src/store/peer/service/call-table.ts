@@ -82,6 +82,8 @@ export const callTable: { readonly [Name in CallName]: Traits<AnswerOf<Name>> } 
   forget: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   freeze: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   mailboxRows: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
+  readEvents: { answer: 'result', isFrequent: true, isCounted: false, isEndless: false },
+  settleEvents: { answer: 'result', isFrequent: true, isCounted: false, isEndless: false },
   ownEpochs: { answer: 'result', isFrequent: true, isCounted: true, isEndless: false },
   adoptEpochs: { answer: 'result', isFrequent: false, isCounted: true, isEndless: false },
   join: { answer: 'nothing', isFrequent: false, isCounted: true, isEndless: false },

@@ -26,21 +26,14 @@ export interface ClearedPage {
   readonly items: readonly Pick<RangeEntry, 'itemText' | 'siblings'>[]
 }
 
-/** Is awaited before each page is deleted. If it fails, so does the clear. */
-export type BeforeDeletes = (page: ClearedPage) => Promise<void>
-
-/** What the calling tab does with each page. */
-export interface PageHooks {
-  readonly before?: BeforeDeletes | undefined
-  /** Is told of each page, but is not awaited, so the clear goes on if the tab hangs or closes. */
-  readonly onPage?: (page: ClearedPage) => void
-}
+/** Is told of each page. It is not awaited, so the clear goes on if its tab hangs or closes. */
+export type OnPage = (page: ClearedPage) => void
 
 export async function clearLists(
   peer: Lifecycle,
   lists: readonly Uint8Array[],
   { call, ...request }: CheckedRequestOptions,
-  beforeDeletes?: BeforeDeletes
+  onPage?: OnPage
 ): Promise<ClearResult> {
   // `call` identifies the tab's call, and is the same each time that the tab sends it.
   const { deduplication } = peer.outbox
@@ -121,10 +114,10 @@ export async function clearLists(
         // record can only say that it has begun.
         if (call !== undefined && deduplication.own(call) === undefined)
           await deduplication.begin(call)
-        if (beforeDeletes !== undefined) {
-          const items = page.entries.map(({ itemText, siblings }) => ({ itemText, siblings }))
-          await beforeDeletes({ listIndex: lists.indexOf(list), items })
-        }
+        onPage?.({
+          listIndex: lists.indexOf(list),
+          items: page.entries.map(({ itemText, siblings }) => ({ itemText, siblings }))
+        })
         for (const { key } of page.entries.filter(isDocument)) await deleteLog(key)
         await deleteAll(page, () => deleted++)
         // `'kept'` means that the page came from this device's own copies, and not from the owners.

@@ -27,6 +27,7 @@ import { resolveDuplicate } from './new-identity.ts'
 import { adoptEpochs, ownEpochs } from './own-epochs.ts'
 import { memberKind } from './member-kind.ts'
 import { firstTransferred } from './first-transfer.ts'
+import { readEvents, settleEvents } from './settle-events.ts'
 import { mailboxRows } from './mailbox-rows.ts'
 
 const code = {
@@ -46,6 +47,8 @@ const code = {
   resolveDuplicate,
   freeze,
   mailboxRows,
+  readEvents,
+  settleEvents,
   ownEpochs,
   adoptEpochs,
   relabel,

@@ -61,6 +61,7 @@ import { serveVisit, type VisitAnswer, type VisitQuestion } from './visit.ts'
 import { emptyRecord } from '../../../dynamo/core/versions/record.ts'
 import type { GroupState } from '../../api/group.ts'
 import { followGroup } from './group.ts'
+import type { NewItem } from './settle-events.ts'
 import type { EpochRange } from './own-epochs.ts'
 
 /** Whoever makes a call. */
@@ -150,23 +151,18 @@ export function serviceOf(peer: Lifecycle) {
       keys: readonly BatchKey[],
       request: Request
     ) => peer.requests.batch({ keys, back: caller.back }, localRequest(request, caller)),
-    /**
-     * With `showsPages`, the caller gets each page of items before it is deleted. If that is
-     * `'awaited'`, the deletes wait for the caller's answer.
-     */
+    /** With `showsPages`, the caller is told of each page of items before it is deleted. */
     clear: (
       caller: ToldCaller<ClearedPage>,
       lists: readonly Uint8Array[],
       request: Request,
-      showsPages?: 'awaited' | 'unawaited'
+      showsPages?: boolean
     ) =>
       clearLists(
         peer,
         lists,
         localRequest(request, caller),
-        showsPages === 'unawaited'
-          ? async page => void caller.back?.(page).catch(() => undefined)
-          : showsPages && caller.back
+        showsPages === true ? fireAndForget(caller) : undefined
       ),
     /**
      * Makes the key's pending edits stop waiting for the owners, as when their tab is closing. The
@@ -326,6 +322,20 @@ export function serviceOf(peer: Lifecycle) {
     },
     /** Reads the rows that this device has stored about its group's mailboxes. */
     mailboxRows: async (_caller: Caller) => peer.memberCode?.mailboxRows(running()),
+    /** The change events of a list, of which a group's history is made (`settle-events.ts`). */
+    readEvents: async (_caller: Caller, list: Uint8Array, after: string | undefined) => {
+      peer.mustRun()
+      return peer.memberCode?.readEvents(peer, list, after)
+    },
+    settleEvents: async (
+      _caller: Caller,
+      list: Uint8Array,
+      ids: readonly string[],
+      items: readonly NewItem[]
+    ) => {
+      peer.mustRun()
+      return peer.memberCode?.settleEvents(peer, list, ids, items)
+    },
     /** Reads the epochs by which this device's own writes are known (`own-epochs.ts`). */
     ownEpochs: async (_caller: Caller) => (await peer.memberCode?.ownEpochs(running())) ?? [],
     adoptEpochs: async (_caller: Caller, ranges: readonly EpochRange[]) => {

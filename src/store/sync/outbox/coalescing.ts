@@ -45,6 +45,9 @@ export class Coalescing {
     // So such a delete replaces no entry. If it were never sent, the replaced write would be lost
     // with it.
     if (entry.batch > 0 && entry.value === undefined) return []
+    // A history has a line for each write, so "paid" and then "unpaid" must not become one.
+    const isRecorded = [entry, ...seen].some(({ eventTag }) => eventTag !== undefined)
+    if (isRecorded && this.#hasCapacityForStep(entry)) return []
     return seen
       .filter(
         other => other.stage === 'waiting' && other.isReplaceable && !other.mayBeStoredElsewhere

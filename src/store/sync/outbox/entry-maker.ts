@@ -135,9 +135,17 @@ export class EntryMaker {
    */
   withFreshRequestId(entry: OutboxEntry): OutboxEntry {
     const { protocol, random } = this.#dependencies
-    const { key, seen, value, expiresAtMs, follows } = entry
+    const { key, seen, value, expiresAtMs, eventTag, follows } = entry
     const request = requestOf((protocol.replicaId + toHex(random.bytes(8))) as RequestId, value)
-    const renamed = this.entryOf({ key, seen, value, request, isUpdate: false, expiresAtMs })
+    const renamed = this.entryOf({
+      key,
+      seen,
+      value,
+      request,
+      isUpdate: false,
+      expiresAtMs,
+      eventTag
+    })
     renamed.follows = [entry.request, ...follows]
     renamed.change = entry.change
     renamed.takePositionOf(entry)

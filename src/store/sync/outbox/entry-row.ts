@@ -32,6 +32,7 @@ import {
   nested,
   optionalBytes,
   rowCodec,
+  text,
   uint,
   word,
   type ValuesOf
@@ -82,7 +83,9 @@ const fields = {
   isUnreadRepetition: bool(18),
   series: list(hex<RequestId>(19, identifierBytes.request)),
   /** The validation error. It is only in the row of a write that a model has rejected. */
-  words: optionalBytes(20, frameBytesMax)
+  words: optionalBytes(20, frameBytesMax),
+  /** It is empty for a write without a change event. */
+  eventTag: text(21, frameBytesMax)
 }
 const entryRow = rowCodec('an entry of the outbox', fields)
 /** A buffer that is used again for each small row: the row is encoded into it, and copied out. */
@@ -146,7 +149,8 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     wallMsOrMadeAfter,
     clusterMsOrRefusedAfter,
     echo,
-    isUnreadRepetition
+    isUnreadRepetition,
+    eventTag: entry.eventTag ?? ''
   }
   if (entry.bytes > scratch.bytesMax) return entryRow.encode(row)
   scratch.out.reset()
@@ -161,7 +165,11 @@ export function decodeEntry({ key, value }: StorageRow): OutboxEntry | undefined
   const state = stateOf(row)
   if (state === undefined || hasProvisionalDots(row.seen.context)) return undefined
   const number = key.subarray(1).reduce((sum, byte) => sum * 256 + byte, 0)
-  const entry = new OutboxEntry(number, row, row.madeAtMs)
+  const entry = new OutboxEntry(
+    number,
+    { ...row, eventTag: row.eventTag || undefined },
+    row.madeAtMs
+  )
   entry.state = state
   entry.mayBeStoredElsewhere = row.mayBeStoredElsewhere
   entry.follows = row.follows

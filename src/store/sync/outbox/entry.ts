@@ -54,7 +54,10 @@ import { provisionalDot } from './provisional.ts'
 import { isProvisional } from './provisional-actor.ts'
 import type { CallRecord } from './taken-calls.ts'
 
-/** What the outbox needs of a write that the servers validate (`recovery.md`, "Under a model"). */
+/**
+ * What the outbox needs of a write that the servers validate (`recovery.md`, "Under a model"), or
+ * that a history records.
+ */
 export interface Provenance {
   /** The values that the edit was applied to. */
   readonly base?: readonly Pick<SiblingInfo, 'value' | 'expiresAt'>[] | undefined
@@ -63,6 +66,8 @@ export interface Provenance {
    * its key, so that it must not be coalesced with them.
    */
   readonly isStep?: boolean | undefined
+  /** Asks for a change event of the write (`change-events.ts`). */
+  readonly eventTag?: string | undefined
 }
 
 /** A put or delete whose value and context are final. */
@@ -99,6 +104,7 @@ export class OutboxEntry implements Write {
   readonly madeAtMs: number
   /** True if the caller chose the request id, so this may be a retry of a write of any age. */
   readonly hasCallersRequestId: boolean
+  readonly eventTag: string | undefined
 
   /** Only `Entries.move` changes it, once the entry has been made or loaded. */
   state: EntryState = asNew
@@ -163,7 +169,7 @@ export class OutboxEntry implements Write {
 
   constructor(
     number: number,
-    { key, seen, value, request, isUpdate, expiresAtMs }: Write,
+    { key, seen, value, request, isUpdate, expiresAtMs, eventTag }: Write,
     madeAtMs: number,
     hasCallersRequestId = false
   ) {
@@ -177,6 +183,7 @@ export class OutboxEntry implements Write {
     this.expiresAtMs = expiresAtMs
     this.madeAtMs = madeAtMs
     this.hasCallersRequestId = hasCallersRequestId
+    this.eventTag = eventTag
   }
 
   get stage(): Stage {

@@ -38,6 +38,7 @@ import type { Run } from '../../engine/driver/run.ts'
 import { Acknowledgements } from './acknowledgements.ts'
 import { assignBackupDots } from './backup-dots.ts'
 import { Callers, type Caller } from './callers.ts'
+import { ChangeEvents } from './change-events.ts'
 import { Coalescing } from './coalescing.ts'
 import { DeliveredWrites } from './delivered-writes.ts'
 import { Drafts } from './drafts.ts'
@@ -112,6 +113,7 @@ export class Outbox implements Overlay, SendingOutbox {
   /** The deduplication table for calls that a tab repeats. */
   readonly deduplication: DeduplicationTable
   readonly dependents: DependentWrites
+  readonly events: ChangeEvents = new ChangeEvents()
   view: OutboxView | undefined
   /** While a large batch is being shown in several steps, this resolves after the last step. */
   showing: Promise<unknown> | undefined
@@ -130,6 +132,8 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly #callers: Callers
   readonly #coalescing: Coalescing
   readonly #sender: Sender
+  /** The waiting entries for which `untilSettled` was called. */
+  readonly #awaited = new Map<OutboxEntry, PromiseWithResolvers<void>>()
   #stopReason: StoreError | undefined
 
   /** `storage` wraps the peer's storage, and makes space for a write by evicting cached copies. */
@@ -169,7 +173,13 @@ export class Outbox implements Overlay, SendingOutbox {
       position: () => this.maker.position,
       storeAndShow: entry => this.#storeAndShow(entry)
     })
-    this.entries.onMove = entry => this.dependents.moved(entry)
+    this.entries.onMove = entry => {
+      this.dependents.moved(entry)
+      if (this.#awaited.size === 0 || (entry.stage === 'waiting' && this.entries.contains(entry)))
+        return
+      this.#awaited.get(entry)?.resolve()
+      this.#awaited.delete(entry)
+    }
     const steps: OutboxSteps = {
       isDevice: this.isDevice,
       entries: this.entries,
@@ -548,6 +558,17 @@ export class Outbox implements Overlay, SendingOutbox {
     // Otherwise no row can be outdated: the entry gets the flag in its first row, and is sent while
     // that row is being written.
     return this.#rows.hasOrAwaitsRow(entry) ? this.#rows.save(entry) : undefined
+  }
+
+  /** Resolves when none of these waiting entries waits any more. */
+  untilSettled(entries: readonly OutboxEntry[]): Promise<unknown> {
+    return Promise.all(
+      entries.map(entry => {
+        const settled = this.#awaited.get(entry) ?? Promise.withResolvers<void>()
+        this.#awaited.set(entry, settled)
+        return settled.promise
+      })
+    )
   }
 
   /** True if no write waits for a server. Refused ones wait for the application. */

@@ -42,6 +42,7 @@ import { hasServers, reachableServers, serverCopies } from '../../engine/driver/
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
 import { pause } from '../../support/pause.ts'
 import type { Entries } from './entries.ts'
+import type { ChangeEvents } from './change-events.ts'
 import type { OutboxEntry } from './entry.ts'
 import {
   refusalReasons,
@@ -94,6 +95,7 @@ type AttemptResult = 'done' | 'back off'
 
 /** What the sender asks of the outbox, and tells it. */
 export interface SendingOutbox {
+  readonly events: ChangeEvents
   readonly entries: Entries
   readonly invariants: Invariants
   readonly dependents: { holdsBack(entry: OutboxEntry): boolean }
@@ -679,7 +681,8 @@ export class Sender {
         isUpdate,
         expiresAtMs,
         madeAtMs,
-        series
+        series,
+        capture: this.#outbox.events.captureOf(entry)
       }
       const order = flight && {
         via: flight.via,

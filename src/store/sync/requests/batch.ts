@@ -330,8 +330,8 @@ export class Batches {
     let written = 0
     let durable = true
     const put = async (write: Write): Promise<void> => {
-      const { key, seen, value, expiresAtMs } = write
-      const origin = { firstId: retryIdOf(write.request) }
+      const { key, seen, value, expiresAtMs, eventTag } = write
+      const origin = { firstId: retryIdOf(write.request), eventTag }
       const options = { ...request, expiresAtMs, call: undefined }
       const outcome = await this.#writes.put(key, seen, value, options, origin)
       written++

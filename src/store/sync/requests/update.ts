@@ -283,7 +283,7 @@ export class Updates {
   ): ShownDraft {
     return this.#basis.draftShown(key, request, shown.base, isBehind, ({ record }) => {
       const requestId = this.#writes.nextRequest()
-      const write = this.#asShown(shown, record, requestId)
+      const write = { ...this.#asShown(shown, record, requestId), eventTag: request.eventTag }
       return plannedAsWrite(key, { ...write, seen: this.#seenBy(write, request) }, false)
     })
   }
@@ -344,14 +344,15 @@ export class Updates {
   #plan(
     { record }: Reading,
     siblings: readonly SiblingInfo[],
-    { requestId, expiresAtMs, rendered }: CheckedRequestOptions
+    { requestId, expiresAtMs, rendered, eventTag }: CheckedRequestOptions
   ): WritePlan {
     return {
       seen: seenIn(this.#run, record, seenRendered(rendered)),
       hidden: hiddenIn(record, siblings),
       requestId: requestId ?? this.#writes.nextRequest(),
       expiresAtMs: expiresAtMs ?? keptExpiryMs(siblings),
-      base: baseOf(this.#run, siblings)
+      base: baseOf(this.#run, siblings),
+      eventTag
     }
   }
 
@@ -373,6 +374,7 @@ export class Updates {
       requestId: undefined,
       expiresAtMs: undefined,
       omitsExpiry: undefined,
+      eventTag: undefined,
       call: undefined
     }
     // If the lock was released, another write of this key may have merged the siblings meanwhile.
@@ -593,7 +595,7 @@ export function baseOf({ tickets }: Run, siblings: Provenance['base']): Provenan
 
 export function plannedAsWrite(
   key: Uint8Array,
-  { seen, value, requestId, expiresAtMs, base, isStep }: PlannedWrite,
+  { seen, value, requestId, expiresAtMs, base, isStep, eventTag }: PlannedWrite,
   isUpdate: boolean
 ): Write {
   return {
@@ -604,6 +606,7 @@ export function plannedAsWrite(
     isUpdate,
     base,
     isStep,
+    eventTag,
     expiresAtMs: value === undefined ? 0 : expiresAtMs
   }
 }

@@ -143,7 +143,8 @@ export class Writes {
     const makeWrite = (): Write => {
       const request = storedRequest(requestId ?? origin.firstId ?? this.nextRequest(), value)
       const { isUpdate = false, base, isStep = options.isStep } = origin
-      return { key, seen, value, request, isUpdate, expiresAtMs, base, isStep }
+      const { eventTag = options.eventTag } = origin
+      return { key, seen, value, request, isUpdate, expiresAtMs, base, isStep, eventTag }
     }
     if (!this.#outbox.takes(key, options))
       return this.#writeDirectly(key, value?.length ?? 0, makeWrite, options)
@@ -236,7 +237,8 @@ export class Writes {
       value: undefined,
       request: storedRequest(this.nextRequest(), undefined),
       isUpdate: false,
-      expiresAtMs: 0
+      expiresAtMs: 0,
+      eventTag: request.eventTag
     }
   }
 
@@ -328,7 +330,8 @@ export class Writes {
           expiresAtMs,
           madeAtMs: 0,
           series: none,
-          author: options.author && utf8(JSON.stringify(options.author))
+          author: options.author && utf8(JSON.stringify(options.author)),
+          capture: options.capture ?? this.#outbox.events.captureOf(entry)
         },
         failed
       )

@@ -75,9 +75,13 @@ test('the unsent rename of a removed person is a conflict once the owner accepts
   const text = await (await run(editCalls(cy.app.host).unsentEdits(cy.group.id))).file.text()
   // Virtual time would not wait for a blob to be read.
   const file = Object.assign(new Blob([text]), { text: async () => text })
+  await online(ada)
   await run(editCalls(ada.app.host).acceptEdits(ada.group.id, file, {}))
-  const { items } = await online(ada)
+  const { items, past } = await online(ada)
   expect(await titles(items)).toEqual(['Oat milk', 'Rice milk'])
+  expect(await run(past.lines({ limit: 1 }))).toMatchObject([
+    { isAccepted: true, before: { title: 'Oat milk' }, after: { title: 'Rice milk' } }
+  ])
   expect((await run(items.get('milk'))).conflicts?.title).toMatchObject([{ writer }])
 })
 

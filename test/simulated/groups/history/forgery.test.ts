@@ -6,22 +6,27 @@ import { keptFiles, type SeenAlbum } from '../../../../src/groups/files/kept-fil
 import { digestOfNames, fileName } from '../../../../src/relay-formats/album.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import type { RangeEntry } from '../../../../src/store/api/requests.ts'
-import { prefixOf, signRecord, type Change } from '../../../../src/groups/history/record.ts'
+import { prefixOf, type Change } from '../../../../src/groups/history/record.ts'
+import { storedItems } from './stored-items.ts'
 import type { Signer } from '../../../../src/groups/people/cards/signing.ts'
 import { idOf } from '../people/flat.ts'
 import { family, item, milk } from './family.ts'
 
-const byTime = 'dynamesh.history.1.time.items'
-const byEntry = 'dynamesh.history.1.entry.items'
+const byTime = 'dynamesh.history.2.time.items'
+const byEntry = 'dynamesh.history.2.entry.items'
 
 /** Ada has added milk, and Cy's page has her record. */
-async function modified() {
+async function modified(format: 1 | 2 = 2) {
   const all = await family()
   const { ada, ben, cy, run, online, leave } = all
   await run((await online(ada)).items.put('milk', milk))
   await leave(ada)
   const page = await online(cy)
-  const [genuine] = (await run(page.peer.range(byTime))).entries as [RangeEntry]
+  const genuine = async (list: string) => {
+    const [{ itemText = '', texts }] = (await run(page.peer.range(list))).entries as [RangeEntry]
+    return { id: itemText, text: texts[0] ?? '' }
+  }
+  const [manifest, record] = [await genuine(byTime), await genuine(byEntry)]
   const signer = (await run(page.signing.signer())) as Signer
   const place = { origin: page.signing.origin, list: 'items' }
   const put = (list: string, id: string, value: Uint8Array | string) =>
@@ -30,7 +35,6 @@ async function modified() {
     entry: 'milk',
     type: 'edited',
     at: cy.clock.wallMs(),
-    sequence: 0,
     version: 1,
     fields: ['title'],
     before: { title: 'Milk' },
@@ -38,28 +42,28 @@ async function modified() {
     ...fields
   })
   async function forge(fields: object, by = signer, where = place) {
-    const forged = change(fields)
-    const { id, bytes } = await signRecord(forged, where, by, new Uint8Array(16))
-    await put(byTime, id, bytes)
-    await put(byEntry, prefixOf('entry', forged.entry === 'tea' ? 'tea' : 'milk') + id, bytes)
-    await put('dynamesh.history.1.bin.items', id, bytes)
+    for (const [list, item, value] of await storedItems(format, change(fields), where, by))
+      await put(list, item, value)
   }
   const atBen = () => leave(cy).then(() => online(ben))
-  const record = { id: genuine.itemText ?? '', text: genuine.texts[0] ?? '' }
-  return { ...all, page, record, signer, place, put, forge, atBen }
+  return { ...all, page, manifest, record, signer, place, put, forge, atBen }
 }
 
-test("a forged, altered or replayed record never shows under another's name", async () => {
-  const { ada, run, told, page, record, signer, place, put, forge, atBen } = await modified()
+const formats = [1, 2] as const
+
+test.each(formats)("no forged or replayed record has another's name (format %i)", async format => {
+  const all = await modified(format)
+  const { ada, run, told, page, manifest, record, signer, place, put, forge, atBen } = all
   await run(page.plain.update('milk', () => ({ ...milk, title: 'Beer' })))
   await forge({}, { ...signer, id: idOf(ada) })
   await forge({}, signer, { ...place, origin: 'another group' })
   await forge({}, signer, { ...place, list: 'items:other' })
-  await put(byTime, record.id.replace(/^0/, '1'), record.text)
-  await put(byTime, `${record.id}0`, record.text.replace('Milk', 'Beer'))
-  await put(byEntry, prefixOf('entry', 'tea') + record.id, record.text)
-  await put('dynamesh.history.1.time.items:other', record.id, record.text)
-  await put('dynamesh.history.1.bin.items', record.id, record.text)
+  await put(byTime, manifest.id.replace(/^0/, '1'), manifest.text)
+  await put(byEntry, `${record.id}0`, record.text.replace('Milk', 'Beer'))
+  await put(byEntry, record.id.replace(prefixOf('milk'), prefixOf('tea')), record.text)
+  await put('dynamesh.history.2.time.items:other', manifest.id, manifest.text)
+  await put('dynamesh.history.2.entry.items:other', record.id, record.text)
+  await put('dynamesh.history.2.bin.items', manifest.id, manifest.text)
   const { past, items } = await atBen()
   expect(told(await run(past.lines()))).toEqual(['Ada added milk'])
   expect(told(await run(past.lines({ entry: 'milk' })))).toEqual(['Ada added milk'])
@@ -70,38 +74,54 @@ test("a forged, altered or replayed record never shows under another's name", as
 })
 
 test('a sibling hides no record, and a deleted record leaves its fields unconfirmed', async () => {
-  const { run, told, page, record, put, atBen } = await modified()
-  for (const junk of ['', '{}', record.text.replace('Milk', 'Beer'), record.text])
-    await put(byTime, record.id, junk)
-  await run(page.peer.deleteList(byEntry))
-  const { past } = await atBen()
+  const { ben, run, told, manifest, record, put, online, leave, cy } = await modified()
+  for (const [list, { id, text }] of [
+    [byTime, manifest],
+    [byEntry, record]
+  ] as const)
+    for (const junk of ['', '{}', text.replace(/Milk|others/, 'Beer'), text])
+      await put(list, id, junk)
+  await leave(cy)
+  const { peer, past } = await online(ben)
   expect(await run(past.lines())).toMatchObject([{ after: milk }])
-  expect(told(await run(past.lines()))).toEqual(['Ada added milk'])
+  expect(told(await run(past.lines({ entry: 'milk' })))).toEqual(['Ada added milk'])
+  await run(peer.deleteList(byEntry))
   expect(await run(past.unconfirmed('milk'))).toEqual(Object.keys(milk))
 })
 
-test('signed junk gives a page no value of a wrong type, and makes no read fail', async () => {
-  const { run, told, keep, forge, atBen } = await modified()
-  const misfits = [
-    { after: { title: { html: 1 } } },
-    { before: 7 },
-    { fields: [], before: '', after: 'text' },
-    { type: 'deleted', entry: 'tea', state: '[1,' },
-    { type: 'deleted', entry: 'x'.repeat(5000) }
-  ]
-  const malformed = [{ type: 'eaten' }, { fields: 'title' }, { entry: 1 }, { at: -1 }, { state: 1 }]
-  for (const fields of [...misfits, ...malformed]) await forge(fields)
-  const { peer, past } = await atBen()
-  const texts = keep(peer.collection('items', { of: text() }))
-  expect((await run(texts.history.lines())).flatMap(({ after }) => after ?? [])).toEqual(['text'])
-  const lines = await run(past.lines())
-  expect(lines.map(({ lacksValues }) => lacksValues)).toEqual([
-    ...misfits.map(() => true),
-    undefined
-  ])
-  expect(told(await run(past.bin()))).toEqual(['Cy deleted tea'])
-  expect(await run(past.unconfirmed('milk'))).toEqual([])
-})
+test.each(formats)(
+  'signed junk gives no wrong type, and fails no read (format %i)',
+  async format => {
+    const { run, told, keep, forge, atBen } = await modified(format)
+    const misfits = [
+      { after: { title: { html: 1 } } },
+      { before: 7 },
+      { fields: [], before: '', after: 'text' },
+      { type: 'deleted', entry: 'tea', state: '[1,' },
+      { type: 'deleted', entry: 'x'.repeat(5000) },
+      { splices: [{ field: 'title', base: 'nowhere', start: 1, removed: 0, inserted: 'a' }] },
+      { splices: [{ field: 'title', start: 0, removed: 1, inserted: '[' }] }
+    ]
+    const malformed = [
+      { type: 'eaten' },
+      { fields: 'title' },
+      { entry: 1 },
+      { at: -1 },
+      { state: 1 }
+    ]
+    for (const fields of [...misfits, ...malformed]) await forge(fields)
+    const { peer, past } = await atBen()
+    const texts = keep(peer.collection('items', { of: text() }))
+    expect((await run(texts.history.lines())).flatMap(({ after }) => after ?? [])).toEqual(['text'])
+    const lines = await run(past.lines())
+    expect(lines.map(({ lacksValues }) => lacksValues)).toEqual([
+      ...misfits.map(() => true),
+      undefined
+    ])
+    expect(told(await run(past.bin()))).toEqual(['Cy deleted tea'])
+    expect(await run(past.unconfirmed('milk'))).toEqual([])
+  }
+)
 
 test('a read passes over junk, and ends after 2,000 items of it', async () => {
   const { run, told, page } = await modified()
@@ -155,9 +175,9 @@ test.each([false, true])(
     // This page has not opened the collection yet, so it cannot decrypt a record.
     expect(await sweep(peer)).toEqual(names)
     for (const order of ['entry', 'time', 'bin']) {
-      const { entries } = await run(peer.range(`dynamesh.history.1.${order}.diary`))
+      const { entries } = await run(peer.range(`dynamesh.history.2.${order}.diary`))
       const stored = entries.map(({ values }) => new TextDecoder().decode(values[0])).join('')
-      for (const word of ['Milk', 'title', 'group/', idOf(ada)])
+      for (const word of order === 'entry' ? ['Milk', 'title', 'group/'] : [idOf(ada)])
         expect(stored.includes(word)).toBe(!isSecret)
     }
     const bin = await run(diaryOf(peer).history.bin())
@@ -189,10 +209,40 @@ test('a restore writes no field that its line does not name', async () => {
   }
 })
 
-test('a delete is in the bin although the clock of who added the entry was ahead', async () => {
-  const { cy, run, told, page, forge } = await modified()
+test.each(formats)('an add by a clock that was ahead hides no delete (format %i)', async format => {
+  const { cy, run, told, page, forge } = await modified(format)
   await run(page.plain.put('tea', milk))
   await forge({ type: 'added', entry: 'tea', at: cy.clock.wallMs() + 600_000 })
   await run(page.items.delete('tea'))
   expect(told(await run(page.past.bin()))).toEqual(['Cy deleted tea'])
+})
+
+test('a restore by a clock that is behind takes the delete out of the bin', async () => {
+  const { cy, run, told, page, forge } = await modified()
+  const [state] = (await run(page.peer.get(['items', 'milk']))).texts
+  await forge({ type: 'deleted', entry: 'tea', state, at: cy.clock.wallMs() + 600_000 })
+  for (const line of await run(page.past.bin())) await run(page.past.restore(line))
+  await run(page.items.update('tea', old => old && { ...old, isDone: true }))
+  await run(page.items.delete('tea'))
+  const bin = await run(page.past.bin())
+  expect([told(bin), bin[0]?.before?.isDone]).toEqual([['Cy deleted tea'], true])
+})
+
+test('records of format 1 show among the new ones, are restored, and are erased', async () => {
+  const { run, told, page, forge } = await modified(1)
+  const { peer, past, items } = page
+  const [state] = (await run(peer.get(['items', 'milk']))).texts
+  await forge({ type: 'deleted', entry: 'tea', state })
+  await run(items.put('jam', milk))
+  expect(told(await run(past.lines()))).toEqual([
+    'Cy added jam',
+    'Cy deleted tea',
+    'Ada added milk'
+  ])
+  for (const line of await run(past.bin())) await run(past.restore(line))
+  expect((await run(items.get('tea'))).value).toEqual(milk)
+  await run(past.erase('tea'))
+  expect(told(await run(past.lines()))).toEqual(['Cy added jam', 'Ada added milk'])
+  for (const order of ['entry', 'time', 'bin'])
+    expect((await run(peer.range(`dynamesh.history.1.${order}.items`))).entries).toEqual([])
 })

@@ -201,17 +201,19 @@ test('typing shows at once, is never unconfirmed, and makes one record when it p
   expect(unconfirmed).toEqual([])
 })
 
-test('a page that closes while she types loses neither the text nor the earlier one', async () => {
+test('a page that closes while she types leaves one line with all that she has typed', async () => {
   const { ada, run, online } = await family()
   const { items } = await online(ada)
   await run(items.put('milk', milk))
   for (const title of ['Mil', 'Mi', 'M'])
     await run(items.update('milk', () => ({ ...milk, title })))
   ada.crash()
-  const { plain, past } = await online(ada)
-  expect((await run(plain.get('milk'))).value?.title).toBe('M')
-  expect(await run(past.unconfirmed('milk'))).toEqual(['title'])
-  expect((await run(past.lines()))[0]?.before).toEqual({ title: 'Milk' })
+  const { past } = await online(ada)
+  expect(await run(past.unconfirmed('milk'))).toEqual([])
+  expect(await run(past.lines())).toMatchObject([
+    { before: { title: 'Milk' }, after: { title: 'M' } },
+    { type: 'added' }
+  ])
 })
 
 test('a call that has resolved has its record after a crash, and a failed call has none', async () => {
@@ -251,18 +253,21 @@ test('records are deleted after keepMs', async () => {
   const { peer, past } = await online(ada)
   expect([await run(past.lines()), await run(past.bin())]).toEqual([[], []])
   for (const order of ['entry', 'time', 'bin'])
-    expect((await run(peer.range(`dynamesh.history.1.${order}.items`))).entries).toEqual([])
+    expect((await run(peer.range(`dynamesh.history.2.${order}.items`))).entries).toEqual([])
 })
 
-test('a write succeeds with a huge value or a long id, and if its record cannot be stored', async () => {
+test('an entry of any size comes back, and a write succeeds without space for its id', async () => {
   const { ada, run, online, keep, warnings } = await family()
   const { peer, items, past } = await online(ada)
-  const id = 'x'.repeat(1000)
-  await run(items.put(id, { ...milk, title: 'a'.repeat(600_000) }))
+  const [id, huge] = ['x'.repeat(1000), { ...milk, title: 'ü"'.repeat(150_000) }]
+  await run(items.put(id, huge))
   await run(items.delete(id))
   const lines = await run(past.lines({ entry: id }))
-  expect(lines).toMatchObject([{ lacksValues: true }, { lacksValues: true }])
-  await expect(run(past.restore(lines[0] as never))).rejects.toMatchObject({ code: 'ERR_CONFLICT' })
+  expect(lines).toMatchObject([{ before: huge }, { after: huge }])
+  await run(past.restore(lines[0] as never))
+  expect((await run(items.get(id))).value).toEqual(huge)
+  await run(past.erase(id))
+  expect((await run(peer.range('dynamesh.history.2.part.items'))).entries).toEqual([])
   expect(warnings).toEqual([])
   const likes = keep(peer.collection('l'.repeat(1010), { of: counter() }))
   await run(likes.update('post', (count = 0) => count + 1))

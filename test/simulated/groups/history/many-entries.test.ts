@@ -26,12 +26,7 @@ test('each write of a batch leaves a record, and a friend restores its delete', 
 
   const his = await online(ben)
   expect(await run(his.past.lines())).toEqual(own)
-  expect(told(own)).toEqual([
-    'Ada edited jam',
-    'Ada added jam',
-    'Ada edited tea',
-    'Ada deleted milk'
-  ])
+  expect(told(own)).toEqual(['Ada deleted milk', 'Ada added jam', 'Ada edited tea'])
   for (const id of ['tea', 'jam'])
     expect(await run(his.past.unconfirmed(id))).not.toContain('isDone')
   const [line = expect.unreachable()] = await run(his.past.bin())
@@ -96,13 +91,21 @@ test("the undo of a batch's delete keeps a friend's offline edit, as it does wit
   expect(value).toMatchObject({ title: 'Cream', amount: 10 })
 })
 
-test('a move leaves no record, because a restore would double its entry', async () => {
+test('a move has a line at both places, and is not in the bin', async () => {
   const { ada, run, online } = await family()
   const { items, plain, past } = await online(ada)
+  const bought = items.in('bought')
   await run(plain.put('milk', milk))
-  await run(moveEntry(items, 'milk', { newId: 'cream' }))
-  expect(await run(items.keys())).toEqual(['cream'])
-  expect(await run(past.lines())).toEqual([])
+  await run(moveEntry(items, 'milk', { to: bought, newId: 'cream' }))
+  const lines = await run(past.lines())
+  const to = { list: bought.list, id: 'cream' }
+  expect(lines).toMatchObject([{ type: 'moved', entry: 'milk', to, before: milk }])
+  expect(await run(bought.history.lines())).toMatchObject([
+    { type: 'moved', entry: 'cream', from: { list: 'items', id: 'milk' }, after: milk }
+  ])
+  expect(await run(bought.history.unconfirmed('cream'))).toEqual([])
+  expect(await run(past.bin())).toEqual([])
+  await expect(run(past.restore(lines[0] as never))).rejects.toThrow(/moveEntry/)
 })
 
 describe('clear', () => {

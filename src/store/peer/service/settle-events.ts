@@ -1,0 +1,103 @@
+/**
+ * Hands the *change events* of a list (`../../sync/outbox/change-events.ts`) to a tab, and *settles*
+ * them: one commit stores the records that the tab has made of them, and deletes their rows. So each
+ * event gets one record, whichever tabs try, and wherever a page is closed.
+ */
+import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { timeoutMsMax } from '../../../dynamo/core/limits.ts'
+import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
+import type { StoredRecord } from '../../../dynamo/core/versions/record.ts'
+import type { CompanionWrite, PutCapture } from '../../../dynamo/core/write-check.ts'
+import type { SiblingInfo } from '../../api/requests.ts'
+import { intactRows } from '../../engine/disk/intact-rows.ts'
+import { mustBeWritable } from '../../engine/driver/run.ts'
+import { checkRequestOptions } from '../../engine/input/options.ts'
+import { KeyedMutex } from '../../support/mutex.ts'
+import { textOf, utf8 } from '../../support/text.ts'
+import { atMost } from '../../support/wait.ts'
+import { eventRow, eventsPrefix } from '../../sync/outbox/change-events.ts'
+import { siblingInfos } from '../../sync/requests/read-results.ts'
+import type { Lifecycle } from './lifecycle.ts'
+
+export interface ChangeEvent {
+  readonly id: string
+  /** The id of the entry. */
+  readonly item: string
+  readonly tag: string
+  readonly isDelete: boolean
+  /** The siblings around the write. They are `undefined` if a large value could not be read. */
+  readonly before: readonly SiblingInfo[] | undefined
+  readonly after: readonly SiblingInfo[] | undefined
+}
+
+export interface EventPage {
+  readonly events: readonly ChangeEvent[]
+  readonly hasMore: boolean
+}
+
+/** A key that nobody has written before, with its value. */
+export type NewItem = Pick<CompanionWrite, 'key' | 'value' | 'expiresAtMs'>
+
+/** A tab turns one page into records within one task, which must stay short. */
+const pageMax = { events: 128, bytes: 2 ** 20 } as const
+const settling = new KeyedMutex<Lifecycle>()
+
+/** Reads the events after the one with the id `after`, oldest first. */
+export async function readEvents(
+  peer: Lifecycle,
+  list: Uint8Array,
+  after: string | undefined
+): Promise<EventPage> {
+  const { storage, clock, options, protocol } = peer.run
+  // A write that is saved in the outbox gets its event a moment later, from the replica.
+  const tagged = [...peer.outbox.entries.at.waiting.entries.values()].filter(
+    ({ eventTag, key }) => eventTag !== undefined && equalBytes(partsOf(key)?.[0] ?? key, list)
+  )
+  if (tagged.length > 0) await atMost(clock, options.timeoutMs, peer.outbox.untilSettled(tagged))
+  const prefix = eventsPrefix(list)
+  const range = { prefix, ...(after !== undefined && { after: concatBytes(prefix, utf8(after)) }) }
+  const siblingsOf = (record: StoredRecord): ChangeEvent['before'] =>
+    isWhole(record) ? siblingInfos(record, protocol.members, () => undefined) : undefined
+  const events: ChangeEvent[] = []
+  let bytes = 0
+  for await (const { key, value } of intactRows(storage, range, () => undefined)) {
+    if (events.length === pageMax.events || bytes > pageMax.bytes) return { events, hasMore: true }
+    const row = eventRow.decode(value)
+    if (row === undefined) continue
+    bytes += value.length
+    events.push({
+      id: textOf(key.subarray(prefix.length)) ?? '',
+      item: textOf(row.item) ?? '',
+      tag: row.tag,
+      isDelete: row.isDelete,
+      before: siblingsOf(row.before),
+      after: siblingsOf(row.after)
+    })
+  }
+  return { events, hasMore: false }
+}
+
+/** Resolves to false, and writes nothing, if another tab has settled one of the events first. */
+export function settleEvents(
+  peer: Lifecycle,
+  list: Uint8Array,
+  ids: readonly string[],
+  [first, ...others]: readonly NewItem[]
+): Promise<boolean> {
+  return settling.run(peer, async () => {
+    const { storage, options } = peer.run
+    mustBeWritable(peer.run)
+    const keys = ids.map(id => concatBytes(eventsPrefix(list), utf8(id)))
+    if ((await storage.read(keys)).includes(undefined)) return false
+    const deletes = keys.map(key => ({ type: 'delete', key }) as const)
+    if (first === undefined) return storage.write(deletes).then(() => true)
+    // The other items are companions of the first, so they need no read and no row in the outbox.
+    const capture: PutCapture = { companionsOf: () => others, rowsOf: () => deletes }
+    // After a timeout the commit might still come, beside that of the next attempt.
+    const request = checkRequestOptions(options, 'put', { w: 1, timeoutMs: timeoutMsMax })
+    const { key, value, expiresAtMs } = first
+    await peer.requests.put(key, undefined, value, { ...request, expiresAtMs, capture })
+    return true
+  })
+}

@@ -1,0 +1,65 @@
+/**
+ * Stores a *change event* for each write that has a tag (`../../support/event-tag.ts`). This is the
+ * transactional outbox pattern, by which a group's history has exactly the changes that happened.
+ *
+ * An event is a local row with the key's record before and after the write. A full replica
+ * coordinates its own writes, and puts that row into the commit that gives the write its dot. So a
+ * crash leaves both or neither, and a retry, which gets no new dot, leaves no second event. The row
+ * stays until a page has made a signed record of it (`../../peer/service/settle-events.ts`).
+ */
+import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { frameBytesMax } from '../../../dynamo/core/limits.ts'
+import { listPrefix, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
+import { readRecord } from '../../../dynamo/core/versions/record-codec.ts'
+import { writeRecord } from '../../../dynamo/core/versions/record-writing.ts'
+import type { AcceptedWrite, LocalRowWrite, PutCapture } from '../../../dynamo/core/write-check.ts'
+import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import {
+  bool,
+  bytes,
+  needed,
+  nested,
+  rowCodec,
+  text
+} from '../../../dynamo/protocol/wire/fields.ts'
+import { utf8 } from '../../support/text.ts'
+import type { Provenance } from './entry.ts'
+
+const numberDigits = 14
+
+const fields = {
+  item: needed(bytes(1, frameBytesMax)),
+  tag: text(2, frameBytesMax),
+  before: needed(nested(3, 'Record', writeRecord, readRecord)),
+  after: needed(nested(4, 'Record', writeRecord, readRecord)),
+  isDelete: bool(5)
+}
+export const eventRow: ReturnType<typeof rowCodec<typeof fields>> = rowCodec(
+  'a change event',
+  fields
+)
+
+/** The row of an event has this prefix and the event's id. Ids sort in the order of the writes. */
+export function eventsPrefix(list: Uint8Array): Uint8Array {
+  return concatBytes(metaKey('change-event/1/'), listPrefix(list))
+}
+
+export class ChangeEvents {
+  #lastNumber = 0
+
+  /** What a put must add to its commit, or `undefined` if it has no tag. */
+  captureOf({ eventTag }: Provenance): PutCapture | undefined {
+    return eventTag === undefined ? undefined : { rowsOf: write => this.#rowsOf(write, eventTag) }
+  }
+
+  #rowsOf({ key, before, after, written, wallMs }: AcceptedWrite, tag: string): LocalRowWrite[] {
+    const [list, item] = partsOf(key) ?? []
+    if (list === undefined || item === undefined) return []
+    this.#lastNumber = hybridTime(wallMs, [this.#lastNumber])
+    // The request id keeps two events apart whose numbers are equal since the clock was set back.
+    const id = this.#lastNumber.toString(16).padStart(numberDigits, '0') + written.request
+    const value = eventRow.encode({ item, tag, before, after, isDelete: !written.value })
+    return [{ type: 'put', key: concatBytes(eventsPrefix(list), utf8(id)), value }]
+  }
+}
