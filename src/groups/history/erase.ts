@@ -154,16 +154,19 @@ async function* itemsOf(
       const page: RangeResult = await list.peer.range(recordList, { ...bounds, r: 1 })
       if (mustBeWhole && !page.isWhole) throw notWhole()
       for (const { itemText = '', siblings, context } of page.entries) {
-        // Format 1 has further copies of a record, which only this one leads to.
-        for (const order of isOne ? (['time', 'bin'] as const) : []) {
-          const id = itemText.slice(prefix.length)
-          const copy = await storedItem(list, recordListOf(list.name, order, 1), id)
-          if (copy !== undefined) yield copy
-        }
+        if (isOne) yield* copiesOfFormatOne(list, itemText.slice(prefix.length))
         yield { key: [recordList, itemText], siblings, context }
       }
       from = page.next
     }
+  }
+}
+
+/** Format 1 has further copies of a record, which only the copy by entry leads to. */
+async function* copiesOfFormatOne(list: RecordSource, id: string): AsyncGenerator<StoredItem> {
+  for (const order of ['time', 'bin'] as const) {
+    const copy = await storedItem(list, recordListOf(list.name, order, 1), id)
+    if (copy !== undefined) yield copy
   }
 }
 

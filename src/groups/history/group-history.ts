@@ -195,26 +195,30 @@ export class GroupHistory implements GroupHistoryCalls {
     }
   }
 
-  async #erasing(list: RecordedList, work: (erasure: Erasure) => Promise<void>): Promise<void> {
+  async #erasing<Result>(
+    list: RecordedList,
+    work: (erasure: Erasure) => Promise<Result>
+  ): Promise<Result> {
     const history = this.#historyOf(list)
     // An event that is still on the disk would become a record after the erasure.
     await history.flush()
     await history.recorderOf(list).mustHaveFlushed()
     const erasure = new Erasure(history.reader, list)
-    await work(erasure)
+    const result = await work(erasure)
     await erasure.end()
+    return result
   }
 
   async #emptyBin(list: RecordedList): Promise<void> {
     const { reader } = this.#historyOf(list)
     const first = await list.peer.range(recordListOf(list.name, 'bin'), { limit: 1, r: 1 })
     if (!first.isWhole) throw notWhole()
-    for (let erased = binPageMax; erased === binPageMax;)
-      await this.#erasing(list, async erasure => {
-        const { deletes } = await readBin(reader, list, binPageMax)
-        for (const { body } of deletes) await erasure.erase(list, body.entry)
-        erased = deletes.length
-      })
+    const erasePage = async (erasure: Erasure): Promise<number> => {
+      const { deletes } = await readBin(reader, list, binPageMax)
+      for (const { body } of deletes) await erasure.erase(list, body.entry)
+      return deletes.length
+    }
+    while ((await this.#erasing(list, erasePage)) === binPageMax);
   }
 }
 
