@@ -32,11 +32,11 @@ import {
   nested,
   optionalBytes,
   rowCodec,
-  text,
   uint,
   word,
   type ValuesOf
 } from '../../../dynamo/protocol/wire/fields.ts'
+import { textOf, utf8 } from '../../support/text.ts'
 import { OutboxEntry } from './entry.ts'
 import {
   Delivered,
@@ -84,8 +84,7 @@ const fields = {
   series: list(hex<RequestId>(19, identifierBytes.request)),
   /** The validation error. It is only in the row of a write that a model has rejected. */
   words: optionalBytes(20, frameBytesMax),
-  /** It is empty for a write without a change event. */
-  eventTag: text(21, frameBytesMax)
+  eventTag: optionalBytes(21, frameBytesMax)
 }
 const entryRow = rowCodec('an entry of the outbox', fields)
 /** A buffer that is used again for each small row: the row is encoded into it, and copied out. */
@@ -150,7 +149,7 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     clusterMsOrRefusedAfter,
     echo,
     isUnreadRepetition,
-    eventTag: entry.eventTag ?? ''
+    eventTag: entry.eventTag === undefined ? undefined : utf8(entry.eventTag)
   }
   if (entry.bytes > scratch.bytesMax) return entryRow.encode(row)
   scratch.out.reset()
@@ -165,11 +164,8 @@ export function decodeEntry({ key, value }: StorageRow): OutboxEntry | undefined
   const state = stateOf(row)
   if (state === undefined || hasProvisionalDots(row.seen.context)) return undefined
   const number = key.subarray(1).reduce((sum, byte) => sum * 256 + byte, 0)
-  const entry = new OutboxEntry(
-    number,
-    { ...row, eventTag: row.eventTag || undefined },
-    row.madeAtMs
-  )
+  const eventTag = row.eventTag && textOf(row.eventTag)
+  const entry = new OutboxEntry(number, { ...row, eventTag }, row.madeAtMs)
   entry.state = state
   entry.mayBeStoredElsewhere = row.mayBeStoredElsewhere
   entry.follows = row.follows
