@@ -36,6 +36,7 @@ import { lockoutBugs } from './lockout-bugs.ts'
 import { peopleBugs } from './people-bugs.ts'
 import { cardBugs } from './card-bugs.ts'
 import { roleBugs } from './role-bugs.ts'
+import { historyBugs } from './history-bugs.ts'
 import { unsentBugs } from './unsent-bugs.ts'
 import { mailboxBugs } from './mailbox-bugs.ts'
 import { visitBugs } from './visit-bugs.ts'
@@ -69,6 +70,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...roleBugs,
   ...cardBugs,
   ...unsentBugs,
+  ...historyBugs,
   ...mailboxBugs,
   ...visitBugs,
   ...friendsBugs,
