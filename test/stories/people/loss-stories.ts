@@ -6,7 +6,8 @@ import { editCalls } from '../../../src/groups/people/edits/edit-calls.ts'
 import { changeRole, drawChange, makeChange } from './change-stories.ts'
 import { tryInvitation, welcomeGuest } from './invitation-stories.ts'
 import { lockOutThief } from './lockout-stories.ts'
-import { canWrite, type Change, type Roles } from './roles-model.ts'
+import type { PersonDevice } from './person-device.ts'
+import { canWrite, type Change, type Item, type Person, type Roles } from './roles-model.ts'
 import { isRemoved, type RolesStage } from './roles-stage.ts'
 
 const hourMs = 3_600_000
@@ -38,7 +39,10 @@ async function moveToNewRelay(stage: RolesStage): Promise<void> {
   stage.record('moved to a new relay', owner)
 }
 
-/** Visits on every device, and on those of owners also before that, so that each has all rosters and all items. */
+/**
+ * Visits on every device, and on those of owners also before that, so that each has all rosters. An
+ * item that one of these visits sends reaches only the devices that come after it.
+ */
 async function visitAll(stage: RolesStage): Promise<void> {
   const { model } = stage
   for (const person of [...model.owners, ...model.people])
@@ -84,7 +88,8 @@ export async function emptyAfterChange(stage: RolesStage): Promise<void> {
 /**
  * Ben adds an item, and Cy sees it an hour later. They may be one person. The relays are emptied, and
  * Ada, who lacks the item, removes Cy or makes her a viewer. Unless Cy has only seen it and keeps her
- * storage, Cy's device must list the item.
+ * storage, Cy's device must list the item. She must also list each earlier item of hers that no other
+ * writer has got, because a viewer can give the relays nothing back.
  */
 export async function emptyBeforeChange(stage: RolesStage): Promise<void> {
   const { model, world } = stage
@@ -104,19 +109,32 @@ export async function emptyBeforeChange(stage: RolesStage): Promise<void> {
   for (let visits = 0; visits < 2; visits++) await stage.visit(target, seen)
   await emptyRelays(stage)
   if (item === undefined) return
-  item.isInMailbox = false
+  const stranded = model.itemsOnlyWith(target)
+  for (const each of [item, ...stranded]) each.isInMailbox = false
   await makeChange(stage, change)
   await world.closeAll(1000)
   if (!canWrite(model.roles.get(target))) {
-    await world.visit(seen)
-    const { edits } = await world.settled(editCalls(seen.app.host).unsentEdits(seen.group.id))
-    if ((seen === written || !isRemoved(seen)) && !edits.some(({ text }) => text === item.text))
-      stage.fail(
-        `VANISHED: ${target.name} does not list "${item.text}", which the relays have lost`
-      )
+    await checkListed(stage, target, seen, item)
+    for (const each of stranded)
+      if (each !== item) await checkListed(stage, target, each.device, each)
     stage.record('lost the right to write after the relays were emptied', target)
   }
   await world.closeAll(1000)
   await visitAll(stage)
   await tryLostInvitations(stage)
+}
+
+/** After a visit, the device must list the item as unsent. A removed one lists only its own edits. */
+async function checkListed(
+  stage: RolesStage,
+  { name }: Person,
+  device: PersonDevice,
+  item: Item
+): Promise<void> {
+  const { world } = stage
+  await world.visit(device)
+  const { edits } = await world.settled(editCalls(device.app.host).unsentEdits(device.group.id))
+  const mustList = device === item.device || !isRemoved(device)
+  if (mustList && !edits.some(({ text }) => text === item.text))
+    stage.fail(`VANISHED: ${name} does not list "${item.text}", which the relays have lost`)
 }

@@ -52,6 +52,8 @@ export interface Item {
   fate: Fate
   /** True once a mailbox has had the item. It must then arrive even if its author is removed. */
   isInMailbox: boolean
+  /** The devices that have shown the item at a visit. */
+  readonly seenOn: Set<PersonDevice>
   /** True once an owner has accepted the item as an unsent edit. That owner is then its writer. */
   isAccepted?: true
 }
@@ -174,6 +176,15 @@ export class RolesModel {
 
   #itemsOf(person: Person, fate: Fate): readonly Item[] {
     return this.items.filter(item => item.author === person && item.fate === fate)
+  }
+
+  /** Returns the person's items that must arrive, and that no device of another writer has shown. */
+  itemsOnlyWith(person: Person): readonly Item[] {
+    const others = this.people.filter(each => each !== person && canWrite(this.roles.get(each)))
+    const devices = others.flatMap(each => each.devices)
+    return this.#itemsOf(person, 'arrives').filter(
+      ({ seenOn, isAccepted }) => !isAccepted && !devices.some(device => seenOn.has(device))
+    )
   }
 
   /**

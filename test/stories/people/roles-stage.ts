@@ -116,7 +116,9 @@ export class RolesStage {
     const peer = await world.arrive(device)
     if (!model.roles.has(person) || isRemoved(device)) return peer
     model.unawareDevices.delete(device)
-    model.checkInsider(person, device, await world.itemsOf(peer))
+    const texts = await world.itemsOf(peer)
+    model.checkInsider(person, device, texts)
+    for (const item of model.items) if (texts.includes(item.text)) item.seenOn.add(device)
     if (model.roles.get(person) === 'owner') {
       // An owner's visit lists the guests who have come, and renews the open invitations.
       model.unseenGuests.clear()
@@ -152,7 +154,8 @@ export class RolesStage {
       if (peer.cluster !== device.group.invite.cluster && isRefusedByMove(error)) return undefined
       throw error
     }
-    const item = { text, author, device, peerId: peer.peerId, fate, isInMailbox: false }
+    const seenOn = new Set<PersonDevice>()
+    const item = { text, author, device, peerId: peer.peerId, fate, isInMailbox: false, seenOn }
     items.push(item)
     this.record('edited', author, text)
     return item
