@@ -399,7 +399,7 @@ export class DeviceGroups implements InnerGroups {
         isReadOnly(invite) || isBack ? afterSettingAside(latest) : afterLeaving(latest)
       const arriving = { invite, movingFrom }
       return adjust({
-        ...((isBack && this.#people?.abandon(latest)) || latest),
+        ...((source === 'opened' && this.#people?.readyToReturn(latest)) || latest),
         invite,
         isFounder: false,
         hasMoved: true,

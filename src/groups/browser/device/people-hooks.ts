@@ -59,8 +59,8 @@ export interface PeopleHooks {
     Pick<Group, 'lockoutCode' | 'keepsLostDevice'>
   /** Makes this person the owner of the record's new link. */
   own(record: GroupRecord): GroupRecord
-  /** Notes for her other devices that the edits under the record's link must not come along. */
-  abandon(record: GroupRecord): GroupRecord
+  /** Notes what a person who is out must not bring to the link that she has opened. */
+  readyToReturn(record: GroupRecord): GroupRecord
   /**
    * Call this before joining by `invite`. If a group on this device has moved on from that link, it
    * resolves to the group's id. So Ben, who taps an old link in a chat, gets his group, and not a

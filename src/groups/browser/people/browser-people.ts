@@ -18,7 +18,7 @@ import { groupAheadOf } from '../../people/rosters/opened-link.ts'
 import { keepsLostDeviceField, lockoutCodeField } from '../../people/lockouts/lockout.ts'
 import { groupWithId, isOwner } from '../../people/records/membership.ts'
 import { isOut } from '../../people/records/removal.ts'
-import { withAbandonedLinks } from '../../people/records/set-aside.ts'
+import { readyToReturn } from '../../people/records/set-aside.ts'
 import { checkRoster } from '../../people/rosters/roster-sync.ts'
 import { until, type Live } from '../../../store/support/live.ts'
 import type { GroupRecord } from '../device/group-records.ts'
@@ -82,8 +82,8 @@ class BrowserPeople implements PeopleHooks {
     return this.#person.own(record)
   }
 
-  abandon(record: GroupRecord): GroupRecord {
-    return { ...record, ...withAbandonedLinks(record) }
+  readyToReturn(record: GroupRecord): GroupRecord {
+    return { ...record, ...readyToReturn(record) }
   }
 
   relayOfInvitation(link: string | URL): string {

@@ -53,8 +53,9 @@ import {
 } from '../records/membership.ts'
 import type { Randomness } from '../keys/person-key.ts'
 import { linkIdOf, peopleIn } from '../formats/roster.ts'
-import { isShutOut, mayBeUnknown } from '../records/removal.ts'
-import { withAbandonedLinks } from '../records/set-aside.ts'
+import { withoutLostKeys } from '../records/lockout-keys.ts'
+import { isOut, mayBeUnknown } from '../records/removal.ts'
+import { readyToReturn } from '../records/set-aside.ts'
 import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 import {
   copiesMax,
@@ -243,20 +244,25 @@ function isOutdatedStranger(old: KeyringGroup, current: KeyringGroup): boolean {
 /**
  * Ada has removed Ben, and he has opened the group's new link on a new phone. He now links the phone
  * to his laptop, whose edits must not come along. So whichever of the two first meets the other's
- * entry abandons the laptop's link. The laptop knows that it is out, and the phone sees that the
- * roster lacks the laptop's keys.
+ * entry abandons the laptop's link, and the keys that a lockout is replacing. The laptop knows that
+ * it is out, and the phone sees that the roster lacks the laptop's keys.
  */
 function withLinkOfRemoved(group: KnownGroup, entry: KeyringGroup): KnownGroup {
-  if (isShutOut(group) && isJoinedAnew(group, entry)) return withAbandonedLinks(group)
-  const listed = peopleIn(rosterOf(group))
+  if (isOut(group) && isJoinedAnew(group, entry)) return readyToReturn(group)
   const isEntryOut =
-    listed.length > 0 &&
+    isUnlistedAt(group, entry) &&
     isOutdatedStranger(entry, entryOf(group)) &&
-    !membershipOf(group).former.includes(entry.invite.cluster) &&
-    !idsIn(entry).some(id => listed.includes(id))
+    !membershipOf(group).former.includes(entry.invite.cluster)
   if (!isEntryOut) return group
   const abandoned = boundedUnion([linkIdOf(entry.invite)], membershipOf(group).abandoned ?? [])
-  return withMembership(group, { abandoned })
+  const keys = mergedKeys(membershipOf(group), withoutLostKeys(entry))
+  return withMembership(withKeyState(group, keys), { abandoned })
+}
+
+/** True if this device has its link's roster, and that lists none of the entry's keys. */
+export function isUnlistedAt(group: KnownGroup, entry: KeyringGroup): boolean {
+  const listed = peopleIn(rosterOf(group))
+  return listed.length > 0 && !idsIn(entry).some(id => listed.includes(id))
 }
 
 /**

@@ -27,9 +27,9 @@ import type {
   PeopleHost,
   UnreadKeyring
 } from '../records/host.ts'
-import { entryFor } from './keyring.ts'
+import { entryFor, isUnlistedAt } from './keyring.ts'
 import { isFromLockout, keyringsMax, replacedKeyringsMax, type Keyring } from './keyring-format.ts'
-import { adoptedKeys, withNewKey } from '../records/lockout-keys.ts'
+import { adoptedKeys, withNewKey, withoutLostKeys } from '../records/lockout-keys.ts'
 import {
   isReplacedByItsOwner,
   membershipOf,
@@ -157,11 +157,14 @@ export async function finishMove(host: PeopleHost): Promise<void> {
  * announcement of a new link, proves that the laptop's link is its successor.
  */
 function adopting(group: KnownGroup, entry: KeyringGroup, random: Randomness): KnownGroup {
-  const placed = hasFollowedFrom(group, entry) ? group : atLinkOf(entry, group)
+  const isAhead = hasFollowedFrom(group, entry)
+  const placed = isAhead ? group : atLinkOf(entry, group)
+  // Ada was removed, and has joined again on this device, which must not bring her thief back.
+  const shared = isAhead && isUnlistedAt(group, entry) ? withoutLostKeys(entry) : entry
   // `seen` names the rosters that need not be read again. It is emptied, because a roster that had
   // no link for the old keys may have one for the new keys.
   const unread = withLinkState(placed, { seen: [] })
-  return withKeyState(unread, adoptedKeys(membershipOf(group), entry, random))
+  return withKeyState(unread, adoptedKeys(membershipOf(group), shared, random))
 }
 
 /**

@@ -210,8 +210,8 @@ export interface WaitingLockout {
   /**
    * The person's old keys that are not in `Membership.keys`, but that the thief may have too. Say
    * that Ada locks out her phone from her tablet, and her laptop later turns out to have a key that
-   * the tablet did not know. That key becomes a stray. Strays are on no card. They only sign the
-   * lockout request, so that the owner drops them too.
+   * the tablet did not know. That key becomes a stray. So do her old keys if she is removed meanwhile,
+   * and comes back. Strays get no card. They only sign the lockout request, so that the owner drops them too.
    */
   readonly strays: readonly KeyPair[]
 }

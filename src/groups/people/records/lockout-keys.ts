@@ -14,7 +14,7 @@
  * The retired id is kept so that no merge with her *keyring*, the document that her devices share,
  * brings K1 back. A *stray* is a further old key of hers that the thief may know, such as one that
  * only her laptop had. Strays sign her request too, so that the owner drops them, and are used for
- * nothing else.
+ * nothing else. K1 becomes one if Ada is removed while she waits, and comes back (`withoutLostKeys`).
  */
 import type { KnownGroup } from './host.ts'
 import {
@@ -78,6 +78,19 @@ export function adoptedKeys(own: KeyState, shared: KeyState, random: Randomness)
   const newKeys = lockout?.newKeys ?? [newKeyPair(random)]
   const strays = unionById(lockout?.strays ?? [], unknown, keysMax)
   return { keys, retired, lockout: { newKeys, strays } }
+}
+
+/**
+ * Returns the keys with which a person comes back into a group. Ada was removed while her lockout
+ * waited, which has put her thief out too. A card for K1 would let him in again, so K1 becomes a
+ * stray, and she gets a new key like any newcomer. The lockout still waits, because a device that
+ * knows nothing of it may bring K1 back.
+ */
+export function withoutLostKeys(state: KeyState): KeyState {
+  const { keys, lockout, retired } = state
+  if (lockout === undefined) return state
+  const strays = unionById(keys, lockout.strays, keysMax)
+  return { keys: [], lockout: { ...lockout, strays }, retired }
 }
 
 /**

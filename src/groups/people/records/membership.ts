@@ -94,18 +94,17 @@ export function idsIn({ keys, lockout, retired = [] }: KeyState): readonly strin
 
 /**
  * Merges what two devices know of a person's keys. A key moves only forwards: from the new key of a
- * waiting lockout, to a key in use, to retired. The later state wins, so a lockout that has ended
- * on Ada's tablet also ends on her laptop (`lockout-keys.ts`).
+ * waiting lockout, to a key in use, to a *stray*, to retired. A stray is an old key that only signs
+ * the lockout's request. The later state wins, so a lockout that has ended on Ada's tablet also ends
+ * on her laptop (`lockout-keys.ts`).
  */
 export function mergedKeys(kept: KeyState, other: KeyState): KeyState {
   const retired = boundedUnion(kept.retired ?? [], other.retired ?? [])
-  const keys = unionExcept(retired, kept.keys, other.keys)
-  const retiredOrInUse = [...retired, ...idsOf(keys)]
-  const newKeys = unionExcept(retiredOrInUse, kept.lockout?.newKeys, other.lockout?.newKeys)
-  // *Strays* are further old keys of the person, such as those that her laptop had and her new
-  // keyring lacks. Whoever has the lost device may have them, so the lockout asks the owner to drop
-  // them too.
-  const strays = unionExcept(retiredOrInUse, kept.lockout?.strays, other.lockout?.strays)
+  const strays = unionExcept(retired, kept.lockout?.strays, other.lockout?.strays)
+  const outOfUse = [...retired, ...idsOf(strays)]
+  const keys = unionExcept(outOfUse, kept.keys, other.keys)
+  const notNew = [...outOfUse, ...idsOf(keys)]
+  const newKeys = unionExcept(notNew, kept.lockout?.newKeys, other.lockout?.newKeys)
   return {
     keys,
     ...(newKeys.length > 0 && { lockout: { newKeys, strays } }),

@@ -13,8 +13,16 @@
  */
 import type { Invite } from '../../../store/api/invite.ts'
 import type { KnownGroup } from './host.ts'
-import { boundedUnion, membershipOf, movedTo, rosterOf, withMembership } from './membership.ts'
-import { isShutOut } from './removal.ts'
+import { withoutLostKeys } from './lockout-keys.ts'
+import {
+  boundedUnion,
+  membershipOf,
+  movedTo,
+  rosterOf,
+  withKeyState,
+  withMembership
+} from './membership.ts'
+import { isOut, isShutOut } from './removal.ts'
 import { linkIdOf } from '../formats/roster.ts'
 
 /**
@@ -30,20 +38,27 @@ export function movedAside(
   return movedTo(withAbandonedLinks(group, replaces), invite)
 }
 
-/**
- * Returns the record of a person who was out, moved to the link that brings her back. If nobody has
- * decided that she is out, her edits come along (`removal.ts`).
- */
+/** Returns the record of a person who was out, moved to the link with which she joins again. */
 export function movedBack(
   group: KnownGroup,
   invite: Invite,
   replaces?: readonly string[]
 ): KnownGroup {
-  return isShutOut(group) ? movedAside(group, invite, replaces) : movedTo(group, invite)
+  return movedTo(readyToReturn(group, replaces), invite)
+}
+
+/**
+ * Leaves behind what a person who is out must not bring back: the keys of a lost device, and her
+ * edits. If nobody has decided that she is out, her edits come along (`removal.ts`).
+ */
+export function readyToReturn(group: KnownGroup, replaces?: readonly string[]): KnownGroup {
+  if (!isOut(group)) return group
+  const marked = isShutOut(group) ? withAbandonedLinks(group, replaces) : group
+  return withKeyState(marked, withoutLostKeys(membershipOf(group)))
 }
 
 /** Lists the device's present link as abandoned, and the links in `replaces`. */
-export function withAbandonedLinks(
+function withAbandonedLinks(
   group: KnownGroup,
   replaces: readonly string[] = rosterOf(group)?.replaces ?? []
 ): KnownGroup {

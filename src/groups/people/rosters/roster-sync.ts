@@ -50,7 +50,8 @@ import {
 import type { Forward, KnownGroup, LinkState, PeopleHost } from '../records/host.ts'
 import { isOpenIn } from '../formats/invitation-list.ts'
 import { afterRoster } from '../records/lockout-keys.ts'
-import { movedAside, movedBack } from '../records/set-aside.ts'
+import { isShutOut } from '../records/removal.ts'
+import { movedAside } from '../records/set-aside.ts'
 import type { KeyPair } from '../keys/person-key.ts'
 import { attemptsMax, busyError, fromAnyRelay, stragglerMsMax } from '../formats/register.ts'
 import { withAmendments, withEntries, type Entries } from '../formats/roster-amendment.ts'
@@ -377,8 +378,9 @@ async function follow(
       })
     // Cy was removed, and has come back on another device, so a roster lists her key again. But if
     // this device has got a key since it last read a roster, it may only have lacked that key.
-    const moveAsKnown = membershipOf(latest).link.seen.length > 0 ? movedBack : movedTo
-    const move = skipped.flat().some(each => wouldShutOut(each, latest)) ? movedAside : moveAsKnown
+    const isKnownOut = membershipOf(latest).link.seen.length > 0 && isShutOut(renewed)
+    const wasOut = isKnownOut || skipped.flat().some(each => wouldShutOut(each, latest))
+    const move = wasOut ? movedAside : movedTo
     const moved = withLinkState(move(renewed, invite), { roster, signer })
     const staysInSameRegister = roster.owner === signer && hasSameJsonText(roster.relays, relays)
     if (staysInSameRegister) return moved

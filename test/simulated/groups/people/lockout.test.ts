@@ -6,7 +6,7 @@ import { noticeKeys } from '../../../../src/groups/notices/keys.ts'
 import { isReadOnly } from '../../../../src/store/peer/derived-invites.ts'
 import { readDeviceLink } from '../../../../src/groups/people/keyrings/device-link.ts'
 import { DevicePerson } from '../../../../src/groups/people/device-person.ts'
-import { writeCard } from '../../../../src/groups/people/cards/directory.ts'
+import { currentEntries, writeCard } from '../../../../src/groups/people/cards/directory.ts'
 import { editCalls } from '../../../../src/groups/people/edits/edit-calls.ts'
 import type { KeyringAddress } from '../../../../src/groups/people/records/host.ts'
 import { invitationLinkOf } from '../../../../src/groups/people/invitations/invitation-link.ts'
@@ -26,6 +26,7 @@ import {
   movedTo,
   ownersKeyOf
 } from '../../../../src/groups/people/records/membership.ts'
+import { movedBack } from '../../../../src/groups/people/records/set-aside.ts'
 import { personFrom, storedPersonOf } from '../../../../src/groups/people/records/stored-form.ts'
 import { newKeyPair, type KeyPair } from '../../../../src/groups/people/keys/person-key.ts'
 import { Register } from '../../../../src/groups/people/formats/register.ts'
@@ -526,6 +527,55 @@ test('a request outlasts a change of the link, and lapses when its person is rem
   expect(await requestsAt()).toEqual([])
   await world.visit(tablet)
   expect([isRemoved(tablet), codeAt(tablet)]).toEqual([true, undefined])
+})
+
+test.for(
+  ['the link', 'an invitation', 'a new phone', 'a new phone with a keyring'].flatMap(way =>
+    ['before', 'after'].map(lockout => ({ way, lockout }))
+  )
+)('a removed person who comes back leaves her thief outside: %o', async ({ way, lockout }) => {
+  const { world, ada, phone, tablet, lockOut, remove, open, confirm, expectPhoneOut } =
+    await losing('member')
+  const stolenId = idOf(phone)
+  if (lockout === 'before') await lockOut(tablet)
+  await remove(tablet)
+  await world.visit(tablet)
+  if (lockout === 'after') await lockOut(tablet)
+  const devices = [tablet]
+  if (way === 'the link') tablet.records.groups = [movedBack(tablet.group, ada.group.invite)]
+  else if (way === 'an invitation') {
+    const { link } = await world.settled(ada.person.invite(ada.group.id, { name: 'Ben', page }))
+    await world.settled(tablet.person.acceptInvitation(link))
+  } else {
+    const added = await world.join('Ben', ada.group.invite)
+    if (way === 'a new phone with a keyring') await world.settled(added.person.deviceLink(page))
+    devices.unshift(await open(await world.settled(tablet.person.deviceLink(page)), added))
+  }
+  for (const device of [...devices, ...devices, ada]) await world.visit(device)
+  // Which of her keys the roster lists depends on their order, so the stolen one must have no card.
+  const cards = await world.settled(currentEntries(await ada.open(), ada.group))
+  expect(cards.flatMap(({ texts }) => texts).join()).not.toContain(stolenId)
+  await world.settled(ada.person.replaceLink(ada.group.id))
+  await world.visit(ada, 'news')
+  expect(await world.visit(phone)).toEqual(['tea'])
+  expect(await world.visit(tablet)).toEqual(['news', 'tea'])
+  await confirm(tablet)
+  await expectPhoneOut(tablet)
+  expect(await namesAt(ada)).toEqual(['Ada', 'Ben', 'Cy'])
+})
+
+test('a lockout ends a key that another device has brought back after her removal', async () => {
+  const { world, ada, phone, tablet, lockOut, remove, confirm, expectPhoneOut } =
+    await losing('member')
+  await remove(tablet)
+  for (const device of [phone, tablet]) await world.visit(device)
+  await lockOut(tablet)
+  for (const device of [phone, tablet])
+    device.records.groups = [movedBack(device.group, ada.group.invite)]
+  for (const device of [phone, ada, tablet]) await world.visit(device)
+  await confirm(tablet)
+  await expectPhoneOut(tablet)
+  expect(await namesAt(ada)).toEqual(['Ada', 'Ben', 'Cy'])
 })
 
 test.each([
