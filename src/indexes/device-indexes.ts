@@ -20,16 +20,23 @@ import { browserRecords } from './browser-records.ts'
 const format = 1
 const dayMs = 86_400_000
 /**
- * An unused index is deleted after this time. An app leaves such an index behind when it raises the
- * `version` of an index or of its collection.
+ * An unused index is deleted after this time. An app leaves such an index behind when it changes the
+ * index's function, or its collection.
  */
 const unusedMsMax = 30 * dayMs
+/**
+ * A list keeps this many stored indexes besides those that run in this tab. That is enough for two
+ * versions of an app that Ada opens in turn, and bounds what a day of a developer's edits leaves.
+ */
+const otherIndexesMax = 32
 /** A record with the key `used PREFIX` says when the index with that prefix was last opened. */
 const usedMark = 'used '
 
 /** How a running index hears of changes to its list. */
 export interface ListListener {
   readonly list: string
+  /** Begins the keys of its records. */
+  readonly prefix: string
   /** This tab has written the entry. `dot` is the id of that write, if it is known. */
   written(id: string, dot: string | undefined): void
   /** The peer has reported a change of its own copy, or of its outbox. */
@@ -99,31 +106,37 @@ export class DeviceIndexes {
   }
 
   /**
-   * Returns the prefix of all keys under which an index is stored in `records`. `identity` names
-   * the list, the index and their versions. The prefix also has the peer's id. So if Ben signs in
+   * Returns the prefix of all keys under which an index is stored in `records`. `place` is
+   * the index's identity and slot. The prefix also has the peer's id. So if Ben signs in
    * under the same storage name after Ada, he is never shown the rows of her index.
    */
-  prefixOf(identity: string): string {
-    return `${this.peer.peerId} ${format} ${identity} `
+  prefixOf(place: string): string {
+    return `${this.peer.peerId} ${format} ${place} `
   }
 
   /**
    * Stores that this index is in use, at most once a day. It then deletes the indexes that are
-   * unused, or that belong to another peer.
+   * unused, that belong to another peer, or that are the oldest of too many.
    */
-  async recordUse(records: IndexRecords, prefix: string): Promise<void> {
+  async recordUse(records: IndexRecords, { list, prefix }: ListListener): Promise<void> {
     const { nowMs } = this
     const [usedAt] = await records.read([usedMark + prefix])
     if (typeof usedAt === 'number' && Math.abs(nowMs - usedAt) < dayMs) return
     await records.write({ records: [[usedMark + prefix, nowMs]] })
     const keys = await records.keys(usedMark)
     const times = await records.read(keys)
-    for (const [at, key] of keys.entries()) {
-      const other = key.slice(usedMark.length)
+    const running = new Set(Array.from(this.listeners, listener => listener.prefix))
+    const others = keys
+      .map((key, at) => ({ other: key.slice(usedMark.length), atMs: Number(times[at]) }))
+      .filter(({ other }) => other !== prefix && !running.has(other))
+      .sort((a, b) => b.atMs - a.atMs)
+    const startOfList = this.prefixOf(`[${JSON.stringify(list)},`).trimEnd()
+    let ofList = 0
+    for (const { other, atMs } of others) {
       const isOfOtherPeer = !other.startsWith(this.peer.peerId)
-      const isUnused = nowMs - Number(times[at]) > unusedMsMax
-      if (isOfOtherPeer || isUnused)
-        await records.write({ clearedPrefix: other, records: [[key, undefined]] })
+      const isTooMany = other.startsWith(startOfList) && ++ofList > otherIndexesMax
+      if (isOfOtherPeer || isTooMany || nowMs - atMs > unusedMsMax)
+        await records.write({ clearedPrefix: other, records: [[usedMark + other, undefined]] })
     }
   }
 

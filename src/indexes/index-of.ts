@@ -1,7 +1,7 @@
 /**
  * Implements `indexOf`, a secondary index of one list on this device. This file has its public
  * calls. Each checks its options, and runs a query (`queries.ts`) on the `RunningIndex`, which the
- * first call starts.
+ * first call starts (`identity/index-family.ts`).
  *
  * A call that returns a promise waits until the index is whole and settled. *Whole* means that it
  * has been through the entire list, and *settled* that it has all that the device can know now.
@@ -10,18 +10,21 @@
  * live value does not wait, and shows what there is. `README.md` has the design.
  */
 import { StoreError } from '../dynamo/core/errors.ts'
+import { RecentMap } from '../dynamo/core/containers/recent-map.ts'
 import type { Collection } from '../store/api/collections.ts'
 import { PublicPeer } from '../store/peer/peer.ts'
 import { OptionReader } from '../store/support/option-reader.ts'
 import { untilAborted } from '../store/support/wait.ts'
 import { DeviceIndexes } from './device-indexes.ts'
-import { indexer } from './entry-rows.ts'
+import { indexer, type Recipe } from './entry-rows.ts'
+import { identityOf, type Identity } from './identity/identity.ts'
+import { IndexFamily, memberKeyOf } from './identity/index-family.ts'
 import { keyOfRow } from './key-order.ts'
 import { liveQuery } from './live-queries.ts'
 import { withOptimisticEntries } from './optimistic-entries.ts'
 import { findEntries, findRows } from './queries.ts'
 import { checkDefinition, checkQuery } from './query-input.ts'
-import { RunningIndex } from './running-index.ts'
+import type { RunningIndex } from './running-index.ts'
 import type {
   Index,
   IndexableCollection,
@@ -34,47 +37,99 @@ import type {
 /** Indexes are limited, because each one in use follows its list's changes until its peer stops. */
 const indexesMax = 1024
 
+/** What an index was made of. */
+export interface Origin<Value> extends Pick<Recipe<Value>, 'functions'> {
+  readonly collection: IndexableCollection<Value>
+  readonly family: IndexFamily<Value>
+  /** Tells the indexes of one family apart. */
+  readonly key: string
+}
+
 const devices = new WeakMap<object, DeviceIndexes>()
+const familiesOfPeers = new WeakMap<object, Map<string, unknown>>()
 /**
- * The indexes that each peer has handed out, so that a component can call `indexOf` in each render.
+ * The indexes that each family has handed out, so that a component can call `indexOf` in each
+ * render. Each is held by its first open function, so that it goes with an inline one.
  */
-const indexesOfPeers = new WeakMap<object, Map<string, unknown>>()
+const handedOut = new WeakMap<object, WeakMap<object, RecentMap<string, object>>>()
+const origins = new WeakMap<object, unknown>()
+
+export const originOf = <Value, Key extends IndexKey>(index: Index<Value, Key>): Origin<Value> =>
+  origins.get(index) as Origin<Value>
 
 /**
- * Returns an index of a collection on this device. It is built at its first use, and an unfinished
- * build goes on in the next visit. It is the same object for the same list, name and version.
+ * Returns an index of a collection on this device. It is built at its first use, and is known by
+ * its function `keys`, so a changed function never gets the old one's results.
+ *
+ * An expression that uses only its arguments is known by its source, and a visit reads only the
+ * entries that it shows. Any other function, such as one that calls a helper or uses an outer
+ * variable, may have changed unseen. Each such function object is run once over the whole list, in
+ * slices. Promises wait for that, and live entries show meanwhile. So for a long list, make such an
+ * index once, and keep it.
  *
  * @throws StoreError `ERR_OPTIONS`; `ERR_OVERLOADED` for more than 1,024 indexes of one peer
  *
- * @example const byTime = indexOf(log, { name: 'time', keys: ({ kind, at }) => [[kind, at]] })
+ * @example const byTime = indexOf(log, { keys: ({ kind, at }) => [[kind, at]] })
  */
 export function indexOf<Value, const Key extends IndexKey>(
   collection: IndexableCollection<Value>,
   definition: IndexDefinition<Value, Key>
 ): Index<Value, Key> {
-  const { peer, list, version: valueVersion = 1, isEncrypted = false, keyIds } = { ...collection }
-  if (!(peer instanceof PublicPeer) || typeof collection.decode !== 'function')
+  checkDefinition(definition)
+  const { name, version, keys } = definition
+  const keyBatches: Recipe<Value>['keyBatches'] = (value, entry) => [keys(value, entry)]
+  return indexBy(collection, { name, version, functions: [keys], keyBatches })
+}
+
+export function indexBy<Value, Key extends IndexKey = IndexKey>(
+  collection: IndexableCollection<Value>,
+  recipe: Recipe<Value>
+): Index<Value, Key> {
+  if (!(collection?.peer instanceof PublicPeer) || typeof collection.decode !== 'function')
     throw new StoreError(
       'ERR_OPTIONS',
       'indexOf needs a collection, as peer.collection returns it.'
     )
-  const { name, version } = checkDefinition(definition)
-  const identity = JSON.stringify([list, name, version, valueVersion])
-  const indexes = indexesOfPeers.get(peer) ?? new Map<string, unknown>()
-  indexesOfPeers.set(peer, indexes)
+  const { name, version, functions, keyBatches } = recipe
+  checkDefinition({ name, version, keys: keyBatches })
+  const identity = identityOf(collection, recipe)
+  const { openFunctions } = identity
+  const family = familyOf(collection.peer, collection, identity)
+  const key = memberKeyOf(openFunctions)
+  const holder = openFunctions[0] ?? family
+  const holders = handedOut.get(family) ?? new WeakMap<object, RecentMap<string, object>>()
+  const indexes = holders.get(holder) ?? new RecentMap<string, object>(16)
+  handedOut.set(family, holders.set(holder, indexes))
+  let index = indexes.get(key)
+  if (index === undefined) {
+    const indexEntry = indexer(collection, recipe, family.observers)
+    index = callsOf(collection, signal => family.use(key, indexEntry, signal))
+    indexes.set(key, index)
+    origins.set(index, { collection, family, key, functions } satisfies Origin<Value>)
+  }
+  return index as Index<Value, Key>
+}
+
+function familyOf<Value>(
+  peer: PublicPeer,
+  { list, isEncrypted, keyIds }: IndexableCollection<Value>,
+  identity: Identity
+): IndexFamily<Value> {
+  const families = familiesOfPeers.get(peer) ?? new Map<string, unknown>()
+  familiesOfPeers.set(peer, families)
   // An index reads by the collection that has made it, so other encryption keys need another.
-  const key = JSON.stringify([identity, isEncrypted, keyIds])
-  if (indexes.has(key)) return indexes.get(key) as Index<Value, Key>
-  if (indexes.size >= indexesMax)
+  const key = JSON.stringify([identity.inVisit, isEncrypted, keyIds])
+  if (families.has(key)) return families.get(key) as IndexFamily<Value>
+  if (families.size >= indexesMax)
     throw new StoreError(
       'ERR_OVERLOADED',
       `A peer can have ${indexesMax} indexes. Let one index serve several queries, by the first part of its keys.`
     )
-  const source = { list, identity, isEncrypted, index: indexer(collection, definition) }
-  let running: RunningIndex<Value> | undefined
-  const index = callsOf(collection, () => (running ??= new RunningIndex(deviceOf(peer), source)))
-  indexes.set(key, index)
-  return index as unknown as Index<Value, Key>
+  const isOpen = identity.openFunctions.length > 0
+  const source = { list, identity: identity.stored, isEncrypted: isEncrypted === true, isOpen }
+  const family = new IndexFamily<Value>(() => deviceOf(peer), source)
+  families.set(key, family)
+  return family
 }
 
 function deviceOf(peer: PublicPeer): DeviceIndexes {
@@ -84,26 +139,34 @@ function deviceOf(peer: PublicPeer): DeviceIndexes {
   return device
 }
 
-/** The public object. `start` returns the running index, and starts it if need be. */
+/** The public object. `start` returns the running index, which is in use until the signal aborts. */
 function callsOf<Value>(
   collection: Pick<Collection<Value>, 'liveEntry'>,
-  start: () => RunningIndex<Value>
+  start: (signal: AbortSignal) => RunningIndex<Value>
 ): Index<Value> {
   const listOptions = ['reverse', 'limit']
-  /** Runs a query on a whole and settled index, and again if the index has restarted meanwhile. */
-  const whenWhole = async <Result>(
+  const inUse = <Result>(work: (running: RunningIndex<Value>) => Promise<Result>) => {
+    const done = new AbortController()
+    return work(start(done.signal)).finally(() => done.abort())
+  }
+  /**
+   * Runs a query on a whole and settled index, and again if the index has restarted meanwhile. An
+   * offline client with a part of the list cannot finish a check, so that is not waited for.
+   */
+  const whenWhole = <Result>(
     signal: AbortSignal | undefined,
     query: (running: RunningIndex<Value>) => Promise<Result>
-  ): Promise<Result> => {
-    const running = start()
-    const isReady = (): boolean => running.isWhole && running.isSettled
-    for (;;) {
-      await until(running, isReady, signal)
-      const { generation } = running
-      const result = await untilAborted([signal], () => query(running))
-      if (result !== undefined && isReady() && running.generation === generation) return result
-    }
-  }
+  ): Promise<Result> =>
+    inUse(async running => {
+      const isReady = (): boolean =>
+        running.isSettled && (running.isWhole || running.isBeingChecked)
+      for (;;) {
+        await until(running, isReady, signal)
+        const { generation } = running
+        const result = await untilAborted([signal], () => query(running))
+        if (result !== undefined && isReady() && running.generation === generation) return result
+      }
+    })
   const noEntries: IndexEntries<Value> = {
     entries: [],
     isWhole: false,
@@ -138,8 +201,14 @@ function callsOf<Value>(
     },
     count: async options => {
       const query = checkQuery('count', options, ['signal'])
-      return (await whenWhole(query.signal, running => findRows(running, query, 'each entry'))).rows
-        .length
+      const { rows, isWhole } = await whenWhole(query.signal, running =>
+        findRows(running, query, 'each entry')
+      )
+      if (isWhole) return rows.length
+      throw new StoreError(
+        'ERR_NOT_KNOWN_YET',
+        'This device has only a part of the list, so it cannot check the index against its function. Count again when it is online, or call entries(), which gives that part with isWhole: false.'
+      )
     },
     live: options => {
       const query = checkQuery('live', options, listOptions)
@@ -170,12 +239,17 @@ function callsOf<Value>(
       const reader = new OptionReader('current options', options, ['signal'])
       const signal = reader.signal('signal')
       reader.finish()
-      const running = start()
-      // The index follows the list's change feed. Even a feed that has caught up may not have
-      // delivered the very latest change yet. A restart makes it catch up anew, after this call.
-      if (running.isCurrent) running.restart()
-      await until(running, () => running.isWhole && running.isSettled && running.isCurrent, signal)
-      await running.flush()
+      await inUse(async running => {
+        // The index follows the list's change feed. Even a feed that has caught up may not have
+        // delivered the very latest change yet. A restart makes it catch up anew, after this call.
+        if (running.isCurrent) running.restart()
+        await until(
+          running,
+          () => running.isWhole && running.isSettled && running.isCurrent,
+          signal
+        )
+        await running.flush()
+      })
     }
   }
 }

@@ -81,13 +81,25 @@ export function encodeKey(key: unknown): string {
   return text
 }
 
+/** The rows that say why an entry lacks some keys. They sort after those of all keys. */
+export const faultSpan: Span = { from: afterTags, to: after(afterTags) }
+
+/** Begins a row of `faultSpan`, where other rows have their key. */
+export const encodeFault = ({ code, message }: StoreError): string =>
+  afterTags + encodeKey([code, message])
+
+export function faultOfRow(row: string): StoreError {
+  const [code, message] = keyOfRow(row.slice(afterTags.length))
+  return new StoreError(code as StoreError['code'], String(message))
+}
+
 /** What follows the key in each row of an entry. */
 export function rowEndOf(id: string, expiresAt: number): string {
   return idMark + encodePart(id) + (expiresAt === Infinity ? '' : String(expiresAt))
 }
 
 /** Where the part that begins at `start` ends. */
-function endOfPart(row: string, start: number): number {
+export function endOfPart(row: string, start: number): number {
   if (row[start] === tags.string) return row.indexOf(textEnd, start) + 1
   return start + (row[start] === tags.number ? 9 : 1)
 }

@@ -38,7 +38,7 @@ export type LiveQuery<Value, State> = (
 ) => Promise<State & { readonly changesAt?: number }>
 
 export function liveQuery<Value, State extends { readonly isWhole: boolean }>(
-  start: () => RunningIndex<Value>,
+  start: (signal: AbortSignal) => RunningIndex<Value>,
   empty: State,
   query: LiveQuery<Value, State>
 ): Live<State & Known> {
@@ -48,7 +48,7 @@ export function liveQuery<Value, State extends { readonly isWhole: boolean }>(
     set: (state: State & Known) => void,
     signal: AbortSignal
   ): Promise<void> => {
-    const running = start()
+    const running = start(signal)
     const { stopped, engineLink } = running.device
     const read: ReadEntries<Value> = new Map()
     const show = (next: State & Known): void => {

@@ -6,10 +6,11 @@
  * *overlay* (`overlay.ts`), and hide the stored ones. `findRows` merges both in order.
  * `findEntries` then reads the value of each entry that was found.
  */
+import type { StoreError } from '../dynamo/core/errors.ts'
 import { remarksOf } from '../store/api/remarks.ts'
 import { isSameData } from '../store/support/same-data.ts'
 import type { IndexedItem } from './entry-rows.ts'
-import { entryOfRow, keyOfRow, type Span } from './key-order.ts'
+import { entryOfRow, faultOfRow, faultSpan, keyOfRow, type Span } from './key-order.ts'
 import { unlessUnknown } from './list-scan.ts'
 import type { Overlay } from './overlay.ts'
 import type { CheckedQuery } from './query-input.ts'
@@ -34,10 +35,12 @@ export type ReadEntries<Value> = Map<string, Promise<IndexedItem<Value> | undefi
 /** Resolves to `undefined` for an entry that an offline client has no copy of. */
 async function readEntry<Value>(
   { device, list, index }: RunningIndex<Value>,
-  id: string
+  id: string,
+  maybeYield: MaybeYield
 ): Promise<IndexedItem<Value> | undefined> {
   const read = await device.peer.get([list, id], { retryOnOverload: true }).catch(unlessUnknown)
-  return read && index(id, read.siblings)
+  await maybeYield()
+  return read && index(id, read.siblings, maybeYield)
 }
 
 async function inBatches<Item>(
@@ -54,11 +57,12 @@ async function refreshOverlay<Value>(running: RunningIndex<Value>): Promise<void
   const { nowMs } = device
   for (const { id, changesAt } of overlay.entries.values())
     if (changesAt <= nowMs && !overlay.stale.has(id)) overlay.markStale(id)
+  const maybeYield = running.timeSlice()
   await inBatches([...overlay.stale.keys()], async id => {
     // A *mark* is a new object each time that the entry is marked as stale.
     const mark = overlay.stale.get(id)
     if (mark === undefined) return
-    const entry = await readEntry(running, id)
+    const entry = await readEntry(running, id, maybeYield)
     // The feed or another query has brought the entry meanwhile.
     if (!overlay.stale.has(id)) return
     if (entry !== undefined) overlay.setShown(entry)
@@ -73,11 +77,15 @@ interface OverlaySnapshot {
   readonly rows: readonly string[]
 }
 
-/** Finds the matching rows: one for each matching key, or only the first of each entry. */
+/**
+ * Finds the matching rows: one for each matching key, or only the first of each entry. While the
+ * index is being checked, it skips the rows that may be another function's. With `'each candidate'`
+ * it gives the first of those too, and the caller must check them against their entries.
+ */
 export async function findRows<Value>(
   running: RunningIndex<Value>,
   { span, and, isReverse, limit }: CheckedQuery,
-  oneRowFor: 'each key' | 'each entry'
+  oneRowFor: 'each key' | 'each entry' | 'each candidate'
 ): Promise<Found> {
   // `reading` loads the stored index before it runs its callback, and is called here only for that.
   // Loading can mark entries as stale, so it must come before `refreshOverlay` reads those.
@@ -89,6 +97,7 @@ export async function findRows<Value>(
       entries: new Map(running.overlay.entries),
       rows: running.overlay.sortedRows()
     }
+    const isChecked = (id: string): boolean => stored.isChecked(id) || overlay.entries.has(id)
     // The option `and`: an entry must also have a key in each of these ranges.
     let allowed: ReadonlySet<string> | undefined
     for (const other of and)
@@ -100,7 +109,8 @@ export async function findRows<Value>(
     for await (const page of merged(stored, overlay, span, isReverse)) {
       for (const { id, row, expiresAt } of page) {
         if (expiresAt <= nowMs || allowed?.has(id) === false || seen.has(id)) continue
-        if (oneRowFor === 'each entry') seen.add(id)
+        if (oneRowFor !== 'each candidate' && !isChecked(id)) continue
+        if (oneRowFor !== 'each key') seen.add(id)
         changesAt = Math.min(changesAt, expiresAt)
         if (rows.push({ id, row }) > limit) break
       }
@@ -109,7 +119,22 @@ export async function findRows<Value>(
     }
     const hasMore = rows.length > limit
     if (hasMore) rows.pop()
-    return { rows, hasMore, unreadable: unreadableOf(overlay), changesAt, isWhole: running.isWhole }
+    const faults: Unreadable[] = []
+    for await (const page of merged(stored, overlay, faultSpan, false)) {
+      for (const { id, row, expiresAt } of page) {
+        if (expiresAt <= nowMs || !isChecked(id)) continue
+        changesAt = Math.min(changesAt, expiresAt)
+        faults.push({ id, error: faultOfRow(row) })
+      }
+      await maybeYield()
+    }
+    return {
+      rows,
+      hasMore,
+      unreadable: unreadableOf(overlay, faults),
+      changesAt,
+      isWhole: running.isWhole
+    }
   })
 }
 
@@ -131,10 +156,16 @@ function nextChangeOf({ entries }: OverlaySnapshot): number {
   return [...entries.values()].reduce((first, each) => Math.min(first, each.changesAt), Infinity)
 }
 
-/** An unreadable entry has no stored rows, so each one is in the overlay. */
-function unreadableOf({ entries }: OverlaySnapshot): IndexResult['unreadable'] {
+type Unreadable = { readonly id: string; readonly error: StoreError }
+
+/** An entry with an error has no stored rows, so each one is in the overlay. */
+function unreadableOf(
+  { entries }: OverlaySnapshot,
+  faults: readonly Unreadable[]
+): readonly Unreadable[] {
   return [...entries.values()]
     .flatMap(({ id, error }) => (error === undefined ? [] : [{ id, error }]))
+    .concat(faults)
     .sort((a, b) => (a.id < b.id ? -1 : 1))
 }
 
@@ -169,13 +200,21 @@ async function* merged(
   yield own.slice(at).map(parsed)
 }
 
+/** True if an entry's own rows have the one by which it was found, and one in each range of `and`. */
+function matches(rows: readonly string[], row: string, { and }: CheckedQuery): boolean {
+  return (
+    rows.includes(row) && and.every(({ from, to }) => rows.some(each => each >= from && each < to))
+  )
+}
+
 /**
  * Finds the matching entries, and reads their values. An entry that is equal to one in `before`
  * stays the same object.
  *
  * A value must never stand under a wrong key. Ben renames "apples" to "pears", and Ada's device has
  * the new value before her index does. Her search for "apples" finds the old row, which the value
- * no longer has. So the entry goes into the overlay, and the query runs again.
+ * no longer has. So the entry goes into the overlay, and the query runs again. While the index
+ * is being checked, all rows may be wrong, so such an entry is just left out until the check is over.
  */
 export async function findEntries<Value>(
   running: RunningIndex<Value>,
@@ -186,21 +225,23 @@ export async function findEntries<Value>(
   const earlier = new Map(before.map(entry => [entry.id, entry]))
   const corrected = new Set<string>()
   for (;;) {
-    const { rows, ...result } = await findRows(running, query, 'each entry')
+    const { rows, ...result } = await findRows(running, query, 'each candidate')
+    const maybeYield = running.timeSlice()
     const entries = new Map<string, IndexEntry<Value>>()
     const correctedBefore = corrected.size
     await inBatches(rows, async ({ id, row }) => {
-      const reading = read.get(id) ?? readEntry(running, id)
+      const reading = read.get(id) ?? readEntry(running, id, maybeYield)
       read.set(id, reading)
       const found = await reading
       const value = found?.item.value
       // An offline device has no copy of this entry, so the result lacks it.
       if (found === undefined) result.isWhole = false
-      else if (value !== undefined && found.rows.includes(row)) {
+      else if (value !== undefined && matches(found.rows, row, query)) {
         const entry = { id, key: keyOfRow(row), value, ...remarksOf(found.item) }
         const known = earlier.get(id)
         entries.set(id, known !== undefined && isSameData(known, entry) ? known : entry)
-      } else if (!corrected.has(id)) {
+      } else if (running.isBeingChecked) result.isWhole = false
+      else if (!corrected.has(id)) {
         corrected.add(id)
         running.overlay.markStale(id)
         read.delete(id)

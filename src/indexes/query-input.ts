@@ -22,14 +22,13 @@ export interface CheckedQuery {
   readonly signal: AbortSignal | undefined
 }
 
-export function checkDefinition(definition: unknown): { name: string; version: number } {
+export function checkDefinition(definition: unknown): void {
   const reader = new OptionReader('indexOf options', definition, ['name', 'version', 'keys'])
-  const name = reader.text('name', '', nameBytesMax, reader.get('name') ?? '')
-  const version = reader.integer('version', 1, 1, Number.MAX_SAFE_INTEGER)
+  reader.text('name', '', nameBytesMax)
+  reader.integer('version', 1, 1, Number.MAX_SAFE_INTEGER)
   if (typeof reader.get('keys') !== 'function')
     reader.problem('ERR_OPTIONS', 'keys must be a function that returns the keys of a value')
   reader.finish()
-  return { name, version }
 }
 
 /** `call` names the public call in errors. `options` are those that it takes besides a range. */

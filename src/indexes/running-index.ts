@@ -1,5 +1,5 @@
 /**
- * Keeps one secondary index of a list up to date on this device. `index-of.ts` starts it, and
+ * Keeps one secondary index of a list up to date on this device. Its `IndexFamily` starts it, and
  * `queries.ts` reads it. The index is a sorted set of *rows*, each an index key with its entry's
  * id. They come from three places:
  * - The *stored index* follows the list's change *feed*, and is committed with the feed's cursor.
@@ -14,7 +14,8 @@
  *
  * The work goes in *rounds* (`#run`). A round follows the feed (`#follow`), and meanwhile finds out
  * when the index can answer (`#settle`). Three flags tell how far it is:
- * - *whole*: the index has been through the entire list, now or in an earlier visit.
+ * - *whole*: the index has been through the entire list, now or in an earlier visit. An earlier
+ *   visit does not count for an open function (`identity/closed-source.ts`).
  * - *current*: the feed has caught up with the list's owners.
  * - *settled*: the index has all that the device can know. Online, that needs a current feed. On a
  *   train, Ada's index is settled once it has her unsent edits and her cached copies.
@@ -55,12 +56,12 @@ const retryMs = 500
 
 export interface IndexSource<Value> {
   readonly list: string
-  /**
-   * Consists of the list's name, the index's name, and the versions of the index and of the values.
-   * It decides where the rows are stored, so a new version does not reuse the old rows.
-   */
-  readonly identity: string
-  readonly isEncrypted: boolean
+  /** Where the rows are stored. Without it they are in memory. */
+  readonly place: string | undefined
+  /** True if the rows at that place may be those of another function with the same source. */
+  readonly isOpen: boolean
+  /** Resolves when the index that had the place before has made its last commit. */
+  readonly vacated: Promise<void> | undefined
   readonly index: Indexer<Value>
 }
 
@@ -88,7 +89,10 @@ export class RunningIndex<Value> implements ListListener {
   /** Why the index is kept in memory only. */
   storageError: StoreError | undefined
   readonly #mutex = new Mutex()
-  readonly #prefix: string
+  readonly prefix: string
+  readonly #isOpen: boolean
+  readonly #ending = new AbortController()
+  readonly #unsubscribe: () => void
   #records: IndexRecords
   #stored: StoredIndex | undefined
   /** The rows of a scan, which stand in for the stored ones until the feed has caught up. */
@@ -102,14 +106,16 @@ export class RunningIndex<Value> implements ListListener {
   /** Is set while a commit is scheduled. */
   #cancelCommit: (() => void) | undefined
 
-  constructor(device: DeviceIndexes, { list, identity, isEncrypted, index }: IndexSource<Value>) {
+  constructor(device: DeviceIndexes, { list, place, isOpen, vacated, index }: IndexSource<Value>) {
     this.device = device
     this.list = list
     this.index = index
-    this.#prefix = device.prefixOf(identity)
-    this.#records = (isEncrypted ? undefined : device.records) ?? memoryRecords()
+    this.prefix = device.prefixOf(place ?? '')
+    this.#isOpen = isOpen
+    this.#records = (place === undefined ? undefined : device.records) ?? memoryRecords()
+    if (vacated !== undefined) void this.#mutex.run(() => vacated)
     device.listeners.add(this)
-    device.peer.stopped().subscribe(reason => {
+    this.#unsubscribe = device.peer.stopped().subscribe(reason => {
       if (reason === undefined) return
       this.#cancelCommit?.()
       this.restart()
@@ -118,7 +124,13 @@ export class RunningIndex<Value> implements ListListener {
   }
 
   get isWhole(): boolean {
-    return !this.#isListPartial && (this.#scanned ?? this.#stored)?.state.isWhole === true
+    const rows = this.#scanned ?? this.#stored
+    return !this.#isListPartial && rows?.state.isWhole === true && !rows.isBeingChecked
+  }
+
+  /** True while the stored rows may be those of another function. */
+  get isBeingChecked(): boolean {
+    return (this.#scanned ?? this.#stored)?.isBeingChecked === true
   }
 
   get entries(): number {
@@ -133,6 +145,15 @@ export class RunningIndex<Value> implements ListListener {
     this.generation++
     this.isCurrent = this.isSettled = false
     this.#notify([])
+  }
+
+  /** Stops following the list, and resolves after the last commit. */
+  end(): Promise<void> {
+    this.#ending.abort()
+    this.#round.abort()
+    this.#unsubscribe()
+    this.device.listeners.delete(this)
+    return this.flush()
   }
 
   /** Called when this tab has written an entry. `dot` is the id of that write, if it is known. */
@@ -176,7 +197,7 @@ export class RunningIndex<Value> implements ListListener {
     for (const watcher of this.watchers) watcher(changed)
   }
 
-  #timeSlice(): MaybeYield {
+  timeSlice(): MaybeYield {
     const slice = new TimeSlice(this.device.engineLink.clock)
     return () => slice.pauseIfOver()
   }
@@ -185,6 +206,9 @@ export class RunningIndex<Value> implements ListListener {
    * Runs `work` on the stored index, under the mutex. If another tab has committed first, the
    * stored index is loaded again. If the disk fails, it is replaced by one in memory. In both cases
    * a new round begins, and `work` runs again.
+   *
+   * The other tab's open function may differ from this one. So an index of an open function leaves
+   * the disk to that tab, and goes on in memory.
    */
   #withStored<Result>(
     work: (stored: StoredIndex, maybeYield: MaybeYield) => Promise<Result>
@@ -194,12 +218,13 @@ export class RunningIndex<Value> implements ListListener {
         this.device.stopped.throwIfAborted()
         try {
           const stored = (this.#stored ??= await this.#load())
-          const result = await work(stored, this.#timeSlice())
+          const result = await work(stored, this.timeSlice())
           if (stored.state.isWhole) stored.trim()
           return result
         } catch (error) {
           this.device.stopped.throwIfAborted()
           if (!(error instanceof Superseded)) this.#fallBackToMemory(error)
+          else if (this.#isOpen) this.#records = memoryRecords()
           this.#stored = undefined
           this.overlay.forgetReports()
           this.restart()
@@ -210,8 +235,9 @@ export class RunningIndex<Value> implements ListListener {
   }
 
   async #load(): Promise<StoredIndex> {
-    const stored = new StoredIndex(this.#records, this.#prefix)
+    const stored = new StoredIndex(this.#records, this.prefix)
     await stored.load()
+    if (this.#isOpen) stored.distrust()
     // Entries that are unreadable, or that an expiry will change, have no stored rows. Marking them
     // makes the next query read them into the overlay.
     for (const id of await stored.idsToReread()) this.overlay.markStale(id)
@@ -225,14 +251,14 @@ export class RunningIndex<Value> implements ListListener {
   #fallBackToMemory(cause: unknown): void {
     if (this.#records !== this.device.records) throw cause
     this.storageError = storageErrorOf(cause)
-    this.#records.write({ clearedPrefix: this.#prefix, records: [] }).catch(() => undefined)
+    this.#records.write({ clearedPrefix: this.prefix, records: [] }).catch(() => undefined)
     this.#records = memoryRecords()
   }
 
   /** Each *round* follows the feed from the stored cursor, until `restart` or an error ends it. */
   async #run(): Promise<void> {
     const { stopped, engineLink } = this.device
-    while (!stopped.aborted) {
+    while (!stopped.aborted && !this.#ending.signal.aborted) {
       this.#round = new AbortController()
       const { signal } = this.#round
       try {
@@ -252,8 +278,8 @@ export class RunningIndex<Value> implements ListListener {
   async #follow(cursor: string | undefined, signal: AbortSignal): Promise<void> {
     let catchUpEntries = 0
     for await (const page of this.device.peer.changes(this.list, { cursor, signal })) {
-      const entries = await indexAll(this.index, page.changes, this.#timeSlice())
-      const wasCurrent = this.isCurrent
+      const entries = await indexAll(this.index, page.changes, this.timeSlice())
+      const [wasCurrent, wasBeingChecked] = [this.isCurrent, this.isBeingChecked]
       await this.#withStored(async (stored, maybeYield) => {
         if (!signal.aborted) await this.#apply(stored, page, entries, maybeYield)
         if (!signal.aborted) this.isCurrent = page.isCurrent
@@ -264,13 +290,16 @@ export class RunningIndex<Value> implements ListListener {
       // which `changed` has ignored, because it expected the feed to bring it. That edit is now
       // stuck in the outbox, so the outbox is read.
       if (wasCurrent && !page.isCurrent) await this.#readOutbox()
+      if (this.#ending.signal.aborted) return
       this.#cancelCommit ??= this.device.engineLink.clock.schedule(
         commitDelayMs,
         () => void this.flush()
       )
       catchUpEntries = wasCurrent ? 0 : catchUpEntries + entries.length
       if (page.isCurrent && catchUpEntries >= urgentEntriesMin) void this.flush()
-      this.#notify(page.reset ? 'all' : entries.map(({ id }) => id))
+      this.#notify(
+        page.reset || wasBeingChecked !== this.isBeingChecked ? 'all' : entries.map(({ id }) => id)
+      )
     }
     // A feed ends by itself only when its peer stops.
     await pause(this.device.engineLink.clock, retryMs, signal)
@@ -306,7 +335,7 @@ export class RunningIndex<Value> implements ListListener {
       this.#cancelCommit = undefined
       // The stored index was replaced meanwhile, and the changes to commit have gone with it.
       if (stored !== committed) return
-      await this.device.recordUse(this.#records, this.#prefix)
+      await this.device.recordUse(this.#records, this)
       await stored.commit(toHex(random.bytes(8)), maybeYield)
     })
   }
@@ -370,7 +399,7 @@ export class RunningIndex<Value> implements ListListener {
    * lacks a part of the list, the stored index is the better guess, and stays in use.
    */
   async #scan(signal: AbortSignal): Promise<void> {
-    const scanned = await scanList(this, signal, this.#timeSlice())
+    const scanned = await scanList(this, signal, this.timeSlice())
     if (scanned === undefined) return
     await this.#withStored(async () => {
       if (signal.aborted || this.isCurrent) return

@@ -17,7 +17,7 @@
 import type { ListChanges } from '../store/api/changes.ts'
 import type { IndexRecords } from '../store/extension/index-records.ts'
 import { mustBeReread, type EntryRows } from './entry-rows.ts'
-import { encodeKey, type Span } from './key-order.ts'
+import { encodeKey, endOfPart, type Span } from './key-order.ts'
 import { SortedRows, type MaybeYield } from './sorted-rows.ts'
 
 /** Begins the row of an entry that each visit reads again. Its id follows. */
@@ -46,8 +46,32 @@ const unbuilt: FeedState = { cursor: undefined, isWhole: false, entries: 0, last
 const listingOf = (id: string): string => listingMark + encodeKey([id])
 
 export class StoredIndex extends SortedRows<FeedState> {
+  /** From `distrust` until the feed has caught up: the listings of the entries that it has brought. */
+  #checked: Set<string> | undefined
+
   constructor(records: IndexRecords, prefix: string) {
     super(records, prefix, unbuilt)
+  }
+
+  /** True while some rows may be those of another function. */
+  get isBeingChecked(): boolean {
+    return this.#checked !== undefined
+  }
+
+  /** True if the stored rows of this entry are known to be those of the index's own function. */
+  isChecked(id: string): boolean {
+    return this.#checked?.has(listingOf(id)) ?? true
+  }
+
+  /**
+   * Begins a *check*, because another function may have stored the rows. The feed sends the whole
+   * list, as for a build. But the rows stay, so a page can show them meanwhile, and only those that
+   * differ are written.
+   */
+  distrust(): void {
+    if (this.state.isWhole) this.#checked = new Set()
+    else this.clear()
+    this.state = { ...(this.state.isWhole ? this.state : unbuilt), cursor: undefined, entries: 0 }
   }
 
   /** Applies one page of the feed, whose entries the caller has turned into rows. */
@@ -56,11 +80,15 @@ export class StoredIndex extends SortedRows<FeedState> {
     entries: readonly EntryRows[],
     maybeYield: MaybeYield
   ): Promise<void> {
-    if (reset) this.clear()
-    const before = reset ? unbuilt : this.state
+    const checked = this.#checked
+    const isCleared = reset && checked === undefined
+    if (isCleared) this.clear()
+    if (reset) checked?.clear()
+    const before = isCleared ? unbuilt : this.state
     let { lastListing } = before
     for (const entry of entries) {
       const start = listingOf(entry.id)
+      checked?.add(start)
       const isNew = start > lastListing
       if (isNew) lastListing = start
       this.#replaceRows(
@@ -70,10 +98,11 @@ export class StoredIndex extends SortedRows<FeedState> {
       const paused = maybeYield()
       if (paused !== undefined) await paused
     }
+    if (checked !== undefined && isCurrent) await this.#endCheck(checked, maybeYield)
     this.state = {
       cursor,
       isWhole: before.isWhole || isCurrent,
-      entries: before.entries + (before.isWhole ? 0 : entries.length),
+      entries: checked?.size ?? before.entries + (before.isWhole ? 0 : entries.length),
       lastListing
     }
   }
@@ -82,6 +111,19 @@ export class StoredIndex extends SortedRows<FeedState> {
   async idsToReread(): Promise<readonly string[]> {
     const rows = await this.#all({ from: rereadMark, to: listingMark })
     return rows.map(row => row.slice(rereadMark.length))
+  }
+
+  /** Removes the rows of the entries that the list no longer has. */
+  async #endCheck(checked: ReadonlySet<string>, maybeYield: MaybeYield): Promise<void> {
+    for await (const listings of this.read({ from: listingMark, to: `${listingMark}\uffff` })) {
+      for (const listing of listings) {
+        const start = listing.slice(0, endOfPart(listing, listingMark.length))
+        if (!checked.has(start))
+          for (const row of [listing, ...unpacked(listing, start.length)]) this.set(row, false)
+      }
+      await maybeYield()
+    }
+    this.#checked = undefined
   }
 
   /**

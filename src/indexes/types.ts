@@ -8,7 +8,7 @@ import type { Live } from '../store/support/live.ts'
 /** What an index needs of a collection. Each result of `peer.collection` has it. */
 export type IndexableCollection<Value> = Pick<
   Collection<Value>,
-  'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'keyIds' | 'version'
+  'peer' | 'list' | 'decode' | 'liveEntry' | 'isEncrypted' | 'keyIds' | 'version' | 'type'
 >
 
 /**
@@ -36,16 +36,17 @@ export interface IndexedEntry<Value> extends Pick<Item<Value>, 'values'>, Remark
 }
 
 export interface IndexDefinition<Value, Key extends IndexKey> {
-  /** Tells the indexes of one list apart. */
-  readonly name: string
-  /**
-   * Raise it whenever `keys` changes its results. The index is then built again.
-   * @default 1
-   */
+  /** Names the index in errors. Indexes are told apart by their functions. @default none */
+  readonly name?: string | undefined
+  /** Another number builds the index again. A changed function does not need that. @default 1 */
   readonly version?: number | undefined
   /**
-   * Returns the keys under which an entry is found: none, one or several. It must depend on its
-   * arguments alone. If it throws or returns a wrong key, the entry is listed as `unreadable`.
+   * Returns the keys under which an entry is found: none, one or several. For one entry, it must
+   * always return the same.
+   *
+   * A wrong key, such as one with `NaN` or of over 2,048 characters, is left out, and so are the
+   * keys after the first 10,000. The entry is found by its other keys, and is also listed in
+   * `unreadable`. So is an entry for which the function throws, which has no keys.
    */
   readonly keys: (value: Value, entry: IndexedEntry<Value>) => readonly Key[]
 }
@@ -81,13 +82,13 @@ export interface IndexReadOptions {
 
 /** What each result says about itself. */
 export interface IndexResult {
-  /** False while the index is being built, and so may lack entries. */
+  /** False while the index is being built or checked, and so may lack entries. */
   readonly isWhole: boolean
   /** True if the `limit` has cut the result short. */
   readonly hasMore: boolean
   /**
-   * The entries of the whole list that have a value which this device cannot read, or for which
-   * the key function has failed. The result may lack them.
+   * The entries of the whole list that have a value which this device cannot read, or that lack
+   * some or all of their keys. The result may lack them.
    */
   readonly unreadable: readonly { readonly id: string; readonly error: StoreError }[]
 }

@@ -42,12 +42,14 @@ const browser = bareBrowser(join(folder, 'profile'))
 try {
   const [long, short] = [await fill(entries), await fill(entries / 10)]
   await visit(`find('${short}', 1, true)`)
+  await visit(`findByHelper('${long}')`)
   const visits = {
     '40 rows by id': () => `rows('${long}')`,
     'reading all entries': () => `scan('${long}')`,
     'a first build': (round: number) => `find('${long}', ${round}, true)`,
     'a visit with indexes': (round: number) => `find('${long}', ${round}, false)`,
-    'that visit with a tenth of the entries': () => `find('${short}', 1, false)`
+    'that visit with a tenth of the entries': () => `find('${short}', 1, false)`,
+    'a visit that checks an index with a helper': () => `findByHelper('${long}')`
   }
   const costs = Object.entries(visits).map(([title, call]) => ({
     title,
@@ -72,7 +74,8 @@ try {
   for (const [a, b] of [
     [3, 0],
     [3, 4],
-    [2, 1]
+    [2, 1],
+    [5, 1]
   ] as const)
     console.log(`${costs[a]?.title}, to ${costs[b]?.title}: ${(msOf(a) / msOf(b)).toFixed(2)}`)
   const [plainMs, withFeaturesMs]: [number[], number[]] = [[], []]

@@ -88,3 +88,48 @@ test('a list and a search read by the encryption keys of the latest render', asy
   root.render(createElement(Notes, { ids: ['old', 'newer'] }))
   await eventually(() => expect(element.textContent).toMatch(/^ab (ab|ba)$/))
 })
+
+test('an inline closure is followed when its value changes, and costs no pass for each render', async () => {
+  await using peer = await createPeer({ cluster: 'home', storage: 'memory' })
+  const element = document.createElement('div')
+  const root = createRoot(element)
+  onTestFinished(() => root.unmount())
+  const notes = peer.collection('notes', { of: record({ title: text(), body: text() }) })
+  let decoded = 0
+  const decode: typeof notes.decode = (...entry) => (decoded++, notes.decode(...entry))
+  function Notes({ field }: { readonly field: 'title' | 'body' }): string {
+    const found = useSearch({ ...notes, decode }, note => note[field], 'tea')
+    return `${field} ${found.isWhole} ${idsOf(found)}`
+  }
+  const show = (field: 'title' | 'body') =>
+    flushSync(() => root.render(createElement(StrictMode, {}, createElement(Notes, { field }))))
+  const untilShown = (expected: string) =>
+    eventually(() => expect(element.textContent).toBe(expected))
+
+  // Both functions agree on the empty list, and differ only for an entry that comes later.
+  show('title')
+  await untilShown('title true ')
+  show('body')
+  await notes.put('a', { title: 'milk', body: 'tea' })
+  await untilShown('body true a')
+  show('title')
+  expect(element.textContent).toBe('title false ')
+  await untilShown('title true ')
+
+  // The one entry for which they differ is neither shown nor among those that were read last.
+  await peer.batch(batch => {
+    for (let at = 0; at < 500; at++) batch.put(notes, `n${at}`, { title: 'x', body: 'x' })
+  })
+  await notes.put('z', { title: 'tea', body: 'tea' })
+  await untilShown('title true z')
+  show('body')
+  await untilShown('body true az')
+
+  decoded = 0
+  for (let render = 0; render < 100; render++) {
+    show('body')
+    expect(element.textContent).toBe('body true az')
+    await notes.get('a')
+  }
+  expect(decoded).toBeLessThan(5 * 500)
+})

@@ -6,7 +6,7 @@
  */
 import type { Collection } from '../../store/api/collections.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
-import { indexOf } from '../index-of.ts'
+import { indexBy } from '../index-of.ts'
 import type { Index, IndexableCollection, IndexDefinition } from '../types.ts'
 import { contestedFields } from './contested-fields.ts'
 
@@ -15,25 +15,22 @@ import { contestedFields } from './contested-fields.ts'
  * conflict if it has `conflicts`, or if one of its `multiValue` fields has several values. In a
  * collection with a codec, it has one if its concurrent values differ.
  *
- * Giving a field `multiValue` or `lastWriteWins` changes which entries have a conflict. Raise the
- * option `version` then, so that the index is built again.
- *
  * @example const { entries } = await conflictsOf(log).entries({ limit: 20 })
  */
 export function conflictsOf<Value>(
   collection: IndexableCollection<Value> & Pick<Collection<Value>, 'type'>,
   { version }: Pick<IndexDefinition<Value, readonly []>, 'version'> = {}
 ): Index<Value, readonly []> {
-  return indexOf<Value, readonly []>(collection, {
-    // The index `conflicts:` of 0.10.0 lacks the conflicts of plain fields, so it is not reused.
+  return indexBy<Value, readonly []>(collection, {
     name: 'conflicts:2',
     version,
-    keys: (value, { values, conflicts }) => {
+    functions: [],
+    keyBatches: (value, { values, conflicts }) => {
       // Equal values have different bytes once they are encrypted, so the decoded values are compared.
       const hasConflict = collection.type
         ? contestedFields(collection.type, value, conflicts).length > 0
         : values.slice(1).some(other => !isSameValue(other, values[0]))
-      return hasConflict ? [[]] : []
+      return [hasConflict ? [[]] : []]
     }
   })
 }

@@ -8,16 +8,11 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { kindOf } from '../../store/support/text.ts'
-import { indexOf } from '../index-of.ts'
-import type { CountQuery, IndexableCollection, IndexKey } from '../types.ts'
+import type { CountQuery, IndexableCollection } from '../types.ts'
+import { searchIndexOf } from './search-index.ts'
 import type { Search, SearchOptions, SearchTexts } from './types.ts'
-import { keysOfText, prefixesOfQuery, tokenizerVersion } from './words.ts'
+import { prefixesOfQuery } from './words.ts'
 
-/**
- * The app's version and the tokenizer's are packed into one number, so that either rebuilds the
- * index.
- */
-const tokenizerVersionsMax = 100
 /** A query has a bounded number of ranges, and a text that a user pastes must not be an error. */
 const wordsMax = 256
 
@@ -28,28 +23,17 @@ const wordsMax = 256
  * In Chinese, Japanese, Korean, Thai, Lao, Khmer and Burmese, it finds any part of a text. A query
  * without words finds nothing. Only the first 40 letters of a word count, and only the 256 longest
  * words of a query. An entry with over 10,000 different words, or letters of those languages, is
- * listed as `unreadable`.
+ * found by the first 10,000 of them, shorter texts first, and is also listed in `unreadable`.
  *
  * @example const notes = searchOf(log, entry => [entry.title, entry.note])
  */
 export function searchOf<Value>(
   collection: IndexableCollection<Value>,
   textsOf: (value: Value) => SearchTexts,
-  { name = '', version = 1, orderBy }: SearchOptions<Value> = {}
+  options: SearchOptions<Value> = {}
 ): Search<Value> {
-  if (typeof textsOf !== 'function' || (orderBy !== undefined && typeof orderBy !== 'function'))
-    throw new StoreError(
-      'ERR_OPTIONS',
-      'searchOf needs functions for the texts and for orderBy, as in searchOf(log, entry => entry.note).'
-    )
-  const index = indexOf<Value, IndexKey>(collection, {
-    name: `${orderBy ? 'ordered search' : 'search'}:${name}`,
-    version: version * tokenizerVersionsMax + tokenizerVersion,
-    keys: value => {
-      const words = keysOfText(joinedTexts(textsOf(value))).map(word => ['word', word])
-      return orderBy ? [...words, ['order', orderBy(value)]] : words
-    }
-  })
+  const index = searchIndexOf(collection, textsOf, options)
+  const { orderBy } = options
   const rangesOf = (text: string): CountQuery => {
     const [first, ...and] = wordRanges(text)
     // A text without words finds nothing, so it gets a prefix that no key has. The index is still
@@ -75,15 +59,4 @@ function wordRanges(text: string): readonly CountQuery[] {
   return prefixesOfQuery(text)
     .slice(0, wordsMax)
     .map(startsWith => ({ prefix: ['word'], startsWith }))
-}
-
-function joinedTexts(texts: SearchTexts): string {
-  const given = [texts].flat().filter(text => text !== undefined && text !== null)
-  const other = given.find(text => typeof text !== 'string')
-  if (other !== undefined)
-    throw new StoreError(
-      'ERR_VALUE_TYPE',
-      `The function of searchOf must return a text or an array of texts, got ${kindOf(other)}.`
-    )
-  return given.join(' ')
 }

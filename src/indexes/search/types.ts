@@ -13,18 +13,15 @@ import type {
 export type SearchTexts = string | null | undefined | readonly (string | null | undefined)[]
 
 export interface SearchOptions<Value> {
-  /** Tells several searches of one list apart. @default '' */
+  /** Gives this search an index of its own. No search needs it. @default '' */
   readonly name?: string | undefined
-  /**
-   * Raise it whenever you change what `orderBy` or the function that gives the texts returns. The
-   * index is then built again.
-   * @default 1
-   */
+  /** Another number builds the index again. A changed function does not need that. @default 1 */
   readonly version?: number | undefined
   /**
    * Sorts the results, as by `entry => entry.at`. A search then walks the entries in this order,
    * and skips those that do not match. For a rare word it may walk all of them, so it is slower in
-   * a long list.
+   * a long list. An entry for which it throws or gives `NaN` sorts as `null`, and is also listed
+   * in `unreadable`.
    * @default by the word that was found, and then by id
    */
   readonly orderBy?: ((value: Value) => IndexKeyPart) | undefined

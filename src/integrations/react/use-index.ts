@@ -1,13 +1,15 @@
 /**
  * React's hooks for indexes, word search and the list of conflicts (`indexes/`).
  *
- * All their arguments may be made anew in each render: an index is known by its peer, list, name
- * and version, and a query by its content. Each hook takes the same two steps. It memoizes a
- * *source*, which is an index or a search, and then follows one live query of it (`useResult`).
+ * All their arguments may be made anew in each render: an index is known by its collection and
+ * function, and a query by its content. Each hook takes the same two steps. It keeps a *source*,
+ * which is an index or a search (`useSteady`), and then follows one live query of it (`useResult`).
  */
-import { useMemo, useState } from 'react'
-import { indexOf } from '../../indexes/index-of.ts'
+import { useEffect, useMemo, useState } from 'react'
+import { SteadyIndex } from '../../indexes/identity/steady-index.ts'
+import { indexOf, originOf } from '../../indexes/index-of.ts'
 import { conflictsOf } from '../../indexes/search/conflicts-of.ts'
+import { searchIndexOf } from '../../indexes/search/search-index.ts'
 import { searchOf } from '../../indexes/search/search-of.ts'
 import type { SearchOptions, SearchQuery, SearchTexts } from '../../indexes/search/types.ts'
 import type {
@@ -48,12 +50,16 @@ const unknownCount = { ...unknown, count: 0 }
  * arguments can be written inline. When the query changes, the last result stays until the next one
  * is there, and has `isStale`.
  *
+ * An inline function may use props and state. When it gives other keys than before, the result
+ * follows. To notice that, renders have it compared over the list, in the background. For a long
+ * list, spare that by `useCallback`, or define the function outside the component.
+ *
  * The first 200 entries show an edit as soon as you call the write, so a text field in such a row
  * keeps up with the user's typing. Later entries show an edit only when the write resolves, so let
  * a text field there take its value from `useEntry`. A new entry, a new order and a new count also
  * show when the write resolves.
  *
- * @example const { entries } = useIndex(log, { name: 'time', keys: ({ at }) => [[at]] }, { reverse: true, limit: 40 })
+ * @example const { entries } = useIndex(log, { keys: ({ at }) => [[at]] }, { reverse: true, limit: 40 })
  */
 export function useIndex<Value, const Key extends IndexKey>(
   collection: IndexableCollection<Value> | undefined,
@@ -69,7 +75,7 @@ export function useIndex<Value, const Key extends IndexKey>(
 /**
  * How many entries of an index match a query, kept up to date.
  *
- * @example const { count } = useIndexCount(log, { name: 'kind', keys: ({ kind }) => [[kind]] }, { prefix: ['dose'] })
+ * @example const { count } = useIndexCount(log, { keys: ({ kind }) => [[kind]] }, { prefix: ['dose'] })
  */
 export function useIndexCount<Value, const Key extends IndexKey>(
   collection: IndexableCollection<Value> | undefined,
@@ -92,11 +98,9 @@ export function useSearch<Value>(
   text: string,
   { limit, reverse, ...options }: SearchOptions<Value> & SearchQuery = {}
 ): ShownEntries<Value> & Pick<LiveIndexCount, 'count'> {
-  // `orderBy` may be a new function in each render, so only its presence is a dependency. A search
-  // with an order has another index than one without.
-  const search = useMemo(
-    () => collection && searchOf(collection, textsOf, options),
-    [...identityOf(collection), options.name, options.version, !options.orderBy]
+  const search = useSteady(
+    collection && searchIndexOf(collection, textsOf, options),
+    () => collection && searchOf(collection, textsOf, options)
   )
   const shown = useShownEntries(search, [text, limit, reverse], source =>
     source.live(text, { limit, reverse })
@@ -119,30 +123,33 @@ export function useConflicts<Value>(
     | undefined,
   { version, ...query }: SearchQuery & Pick<SearchOptions<Value>, 'version'> = {}
 ): ShownEntries<Value, readonly []> & Pick<LiveIndexCount, 'count'> {
-  const conflicts = useMemo(
-    () => collection && conflictsOf(collection, { version }),
-    [...identityOf(collection), version]
-  )
+  const conflicts = collection && conflictsOf(collection, { version })
   const shown = useShownEntries(conflicts, query, source => source.live(query))
   useReportedConflicts(collection?.peer, shown.entries.length > 0)
   return useCounted(shown, conflicts, undefined, source => source.liveCount())
 }
 
-/** What tells the indexes of two collections apart, as the dependencies of a hook. */
-function identityOf(
-  collection: Pick<Collection<unknown>, 'peer' | 'list' | 'keyIds' | 'version'> | undefined
-): readonly unknown[] {
-  return [collection?.peer, collection?.list, collection?.keyIds?.join(), collection?.version]
-}
-
 function useIndexOf<Value, Key extends IndexKey>(
-  collection: Parameters<typeof indexOf<Value, Key>>[0] | undefined,
+  collection: IndexableCollection<Value> | undefined,
   definition: IndexDefinition<Value, Key>
 ): Index<Value, Key> | undefined {
-  return useMemo(
-    () => collection && indexOf(collection, definition),
-    [...identityOf(collection), definition.name, definition.version]
-  )
+  const index = collection && indexOf(collection, definition)
+  return useSteady(index, () => index)
+}
+
+/** Keeps what `make` returns, for as long as its index gives the results of this render's `index`. */
+function useSteady<Value, Key extends IndexKey, Source>(
+  index: Index<Value, Key> | undefined,
+  make: () => Source | undefined
+): Source | undefined {
+  const latest = index && originOf(index)
+  const hold = () => latest && { steady: new SteadyIndex(latest), source: make() }
+  const [before, setHeld] = useState(hold)
+  const held = latest && before?.steady.servesFor(latest) === true ? before : hold()
+  if (held !== before) setHeld(held)
+  useLive(held?.steady.hasDiffered, false)
+  useEffect(() => latest && held?.steady.compareWith(latest), [held, latest])
+  return held?.source
 }
 
 /** Follows the entries of a query, and the progress of the index while that is being built. */

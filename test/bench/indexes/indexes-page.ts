@@ -33,6 +33,8 @@ function indexesOf(log: Awaited<ReturnType<typeof open>>['log'], version: number
   return { byTime, byWord }
 }
 
+const wordsOf = (note: string): string[][] => note.split(/\W+/).map(word => [word])
+
 let editing: (() => Promise<unknown>) | undefined
 
 const indexesPage = {
@@ -71,6 +73,12 @@ const indexesPage = {
       byWord.entries({ prefix: ['tooth'] })
     ])
     return `${doses.entries[0]?.value.at} ${teeth.entries.length}`
+  },
+
+  /** The function calls a helper, so each visit checks the stored index against it. */
+  async findByHelper(id: string): Promise<string> {
+    const index = indexOf(await openAndEdit(id), { keys: ({ note }) => wordsOf(note) })
+    return String(await index.count({ prefix: ['tooth'] }))
   },
 
   /** Both kinds of edits are made in a group with people, which a history needs. */

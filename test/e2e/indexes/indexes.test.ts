@@ -144,6 +144,29 @@ test('an index is built once for all visits, tabs and links, and goes with its g
   expect(errors).toEqual([])
 })
 
+test('two tabs whose closures agree at first each keep their own results', async () => {
+  const device = await browser.newContext()
+  const [one, two] = [await device.newPage(), await device.newPage()]
+  await Promise.all([one.goto(url), two.goto(url)])
+  await one.evaluate(relays => indexTab.groups.create({ relays }), relay.url)
+  const up = await one.evaluateHandle(() => indexTab.openSigned(1))
+  await up.evaluate(({ log }) => log.put('a', { at: 1 }))
+  expect(await up.evaluate(({ keys }) => keys())).toEqual([1])
+  const down = await two.evaluateHandle(() => indexTab.openSigned(-1))
+  expect(await down.evaluate(({ keys }) => keys())).toEqual([1])
+  const added: number[] = []
+  for (const [turn, writer] of [up, down, up].entries()) {
+    added.push(100 + turn)
+    await writer.evaluate(({ log }, at) => log.put(`e${at}`, { at }), 100 + turn)
+    expect(await up.evaluate(({ keys }) => keys())).toEqual([1, ...added])
+    expect(await down.evaluate(({ keys }) => keys())).toEqual([
+      ...added.map(at => -at).reverse(),
+      1
+    ])
+  }
+  await device.close()
+})
+
 test('indexes give way to a write on a full disk, and go on in memory', async () => {
   const page = await (await browser.newContext()).newPage()
   await page.goto(url)

@@ -11,11 +11,11 @@ async function open(version: number) {
   const peer = await groups.open(id)
   const log = peer.collection('log', { of: record({ at: number() }) })
   let indexed = 0
-  const index = indexOf(log, {
-    name: 'time',
-    version,
-    keys: ({ at }) => (indexed++, [[version === 2 ? -at : at]])
-  })
+  const decode: typeof log.decode = (...entry) => (indexed++, log.decode(...entry))
+  const index = indexOf(
+    { ...log, decode },
+    { keys: version === 2 ? ({ at }) => [[-at]] : ({ at }) => [[at]] }
+  )
   const live = index.live({ reverse: true, limit: 1 })
   return {
     id,
@@ -27,6 +27,17 @@ async function open(version: number) {
     indexed: () => indexed,
     last: async () => (await index.entries({ reverse: true, limit: 1 })).entries[0]?.id
   }
+}
+
+/** Opens the group with an index whose source is the same for each `sign`. */
+async function openSigned(sign: number) {
+  const { log } = await open(1)
+  const index = indexOf(log, { keys: ({ at }) => [[at < 100 ? at : sign * at]] })
+  const keys = async () => {
+    await index.current()
+    return (await index.keys()).keys.map(({ key }) => key[0])
+  }
+  return { log, keys }
 }
 
 /** Adds entries of another list until the indexes have given way. It throws if a write fails. */
@@ -54,6 +65,7 @@ const tab = {
   fillDisk,
   groups,
   open,
+  openSigned,
   databases: async () =>
     (await indexedDB.databases()).flatMap(({ name = '' }) =>
       name.startsWith('dynamesh-indexes:') ? [name] : []

@@ -1,4 +1,4 @@
-/** An index gives what a scan gives, whatever happens to its device and its list. */
+/** An index gives what a scan gives, whatever happens to its device, its list and its function. */
 import { cpSync, existsSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
@@ -32,7 +32,18 @@ const step = fc.oneof(
   {
     weight: 6,
     arbitrary: fc.record({
-      do: fc.constantFrom('expire', 'garble', 'cut', 'cut', 'restart', 'crash', 'reset', 'upgrade'),
+      do: fc.constantFrom(
+        'new function',
+        'new function',
+        'expire',
+        'garble',
+        'cut',
+        'cut',
+        'restart',
+        'crash',
+        'reset',
+        'upgrade'
+      ),
       id,
       value
     })
@@ -48,13 +59,27 @@ const logOf = (peer: Peer, version = 1) =>
     upgrade: (old, from) => ({ ...old, at: old.at + 10 * (version - from) })
   })
 
+type Keys = (value: Value) => [string, number][]
+
 function keys({ at, note }: Value): [string, number][] {
   if (note === 'fails') throw new Error('no keys')
   return note === '' ? [] : note.split(' ').map(word => [word, at])
 }
 
-async function expectSameAsScan(log: ReturnType<typeof logOf>): Promise<void> {
-  const index = indexOf(log, { name: 'words', keys })
+/** All have one source, and each differs from `keys` only for the entries of one time. */
+const shifting =
+  (shifted: number): Keys =>
+  entry =>
+    keys(entry.at === shifted ? { ...entry, at: 7 } : entry)
+
+/** Has no free variable, so its stored index is resumed. The text 'fails' has no tenth letter. */
+const closed: Keys = ({ at, note }) =>
+  note === 'fails'
+    ? [[note[9]!.trim(), at]]
+    : note.split(' ').flatMap(word => (word === '' ? [] : [[word, at] as [string, number]]))
+
+async function expectSameAsScan(log: ReturnType<typeof logOf>, keysOf: Keys): Promise<void> {
+  const index = indexOf(log, { keys: keysOf })
   const [all, last, count] = await Promise.all([
     index.keys(),
     index.entries({ prefix: ['tea'], reverse: true, limit: 2 }),
@@ -65,7 +90,7 @@ async function expectSameAsScan(log: ReturnType<typeof logOf>): Promise<void> {
   const compare = (a: string, b: string): number => Number(a > b) - Number(a < b)
   const rows = entries
     .filter(entry => !failing.includes(entry))
-    .flatMap(entry => keys(entry.value).map(key => ({ key, id: entry.id, value: entry.value })))
+    .flatMap(entry => keysOf(entry.value).map(key => ({ key, id: entry.id, value: entry.value })))
     .sort((a, b) => compare(a.key[0], b.key[0]) || a.key[1] - b.key[1] || compare(a.id, b.id))
   const idsOf = (list: readonly { id: string }[]) => new Set(list.map(each => each.id))
   expect(all.keys).toEqual(rows.map(row => ({ key: row.key, id: row.id })))
@@ -112,7 +137,10 @@ async function play(
   await device.keepOffline('log')
   await until(() => device.status().connections.length > 0)
   await logOf(device).watch()[Symbol.asyncIterator]().next()
-  await expectSameAsScan(logOf(device))
+  let open = shifting(0)
+  const expectAllAsScans = (log: ReturnType<typeof logOf>) =>
+    Promise.all([closed, open, keys, shifting(1)].map(each => expectSameAsScan(log, each)))
+  await expectAllAsScans(logOf(device))
   for (const each of steps) {
     const log = logOf(device, version)
     if (each.do === 'put' || each.do === 'batch') {
@@ -121,7 +149,7 @@ async function play(
         await (each.do === 'put'
           ? log.put(name, each.value)
           : device.batch(batch => batch.put(log, name, each.value)))
-      const found = await indexOf(log, { name: 'words', keys }).keys()
+      const found = await indexOf(log, { keys }).keys()
       const expected =
         each.value.note === 'fails' ? [] : keys(each.value).toSorted(([a], [b]) => (a < b ? -1 : 1))
       expect(found.keys.filter(row => row.id === 'own').map(row => row.key)).toEqual(expected)
@@ -132,11 +160,17 @@ async function play(
     else if (each.do === 'expire') {
       const expiresAt = Date.now() + 150
       await log.put(`${each.id}?`, each.value, { expiresAt })
-      await indexOf(log, { name: 'words', keys }).count()
+      await indexOf(log, { keys }).count()
       await until(() => Date.now() > expiresAt)
     } else if (each.do === 'cut') device.cutNetwork((isCut = !isCut))
     else if (each.do === 'upgrade') version++
-    else {
+    else if (each.do === 'new function') {
+      // Nobody else writes this entry, so the very first result must be the new function's.
+      await log.put('own', { ...each.value, note: 'tea' })
+      open = shifting(each.value.at)
+      const found = await indexOf(log, { keys: open }).keys()
+      expect(found.keys.filter(row => row.id === 'own')).toEqual([{ key: ['tea', 7], id: 'own' }])
+    } else {
       await device.stop()
       // A crash takes the index's latest commits, so its folder goes back to an earlier state.
       if (each.do === 'crash') {
@@ -150,7 +184,7 @@ async function play(
       device = await start()
       device.cutNetwork(isCut)
     }
-    await eventually(() => expectSameAsScan(logOf(device, version)))
+    await eventually(() => expectAllAsScans(logOf(device, version)))
   }
   await Promise.all([device.stop(), other.stop()])
 }

@@ -1,7 +1,7 @@
 /** Word search, conflicts and needed files on real peers. */
 import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
-import { conflictsOf, indexOf, neededFilesOf, searchOf } from '../../../src/entry/indexes.ts'
+import { conflictsOf, neededFilesOf, searchOf } from '../../../src/entry/indexes.ts'
 import {
   authored,
   counter,
@@ -19,7 +19,7 @@ import {
 } from '../../../src/entry/nodejs.ts'
 import type { FileReference } from '../../../src/files/reference.ts'
 import { withReadLog } from '../../../src/store/support/read-log.ts'
-import { errorOf, startPeer } from '../../setup/peers.ts'
+import { errorOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { eventually } from '../../setup/until.ts'
 
 const idsOf = ({ entries }: { entries: readonly { id: string }[] }) => entries.map(({ id }) => id)
@@ -146,14 +146,18 @@ test('a plain or multiValue field at any depth is a conflict, and fields that me
   expect(await conflicts.count()).toBe(2)
 })
 
-test('the stored index of 0.10.0, which knows only multiValue, is not taken for this one', async () => {
-  const log = await writtenApart(
-    peer => peer.collection('log', { of: text() }),
-    (collection, id, value) => collection.put(id, value),
-    { note: ['Rome', 'Paris'] }
-  )
-  await indexOf(log, { name: 'conflicts:', keys: () => [] }).current()
-  expect(await conflictsOf(log).count()).toBe(1)
+test('the conflicts follow a new type of a field, with no version', async () => {
+  const storage = await temporaryFolder()
+  const plain = (peer: Peer) => peer.collection('log', { of: record({ note: text() }) })
+  const [ada, ben] = [await startPeer({ storage }), await startPeer()]
+  await plain(ada).put('a', { note: 'Rome' })
+  await plain(ben).put('a', { note: 'Paris' })
+  await ada.import(ben.export())
+  const exempt = ada.collection('log', { of: record({ note: lastWriteWins(text()) }) })
+  await conflictsOf(exempt).current()
+  expect(await conflictsOf(exempt).count()).toBe(0)
+  await ada.stop()
+  expect(await conflictsOf(plain(await startPeer({ storage }))).count()).toBe(1)
 })
 
 test("a codec's values are a conflict if they differ, also when they are encrypted", async () => {

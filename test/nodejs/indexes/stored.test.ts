@@ -12,6 +12,12 @@ const type = record({ at: number(), note: text() })
 const logOf = (peer: Peer) => peer.collection('log', { of: type })
 const byTime = { name: 'time', keys: ({ at }: { at: number }) => [[at]] }
 
+/** Counts the entries that an index reads. A spy in place of `keys` would be another function. */
+function counted(peer: Peer) {
+  const log = logOf(peer)
+  return { ...log, decode: vi.fn<typeof log.decode>(log.decode) }
+}
+
 function fill(peer: Peer, count: number): Promise<unknown> {
   const log = logOf(peer)
   return peer.batch(batch => {
@@ -27,15 +33,14 @@ test('an index of many pages outlasts a restart, follows by changes, and goes wi
   await first.stop()
 
   const second = await startPeer({ storage })
-  const log = logOf(second)
+  const log = counted(second)
   await log.put('entry 5', { at: 9000, note: '' })
   await log.delete('entry 1199')
-  const keys = vi.fn<typeof byTime.keys>(byTime.keys)
-  const index = indexOf(log, { ...byTime, keys })
+  const index = indexOf(log, byTime)
   const { entries, hasMore } = await index.entries({ reverse: true, limit: 2 })
   expect([entries.map(({ id }) => id), hasMore]).toEqual([['entry 5', 'entry 1198'], true])
   expect(await index.count({ from: [3], to: [1000] })).toBe(996)
-  expect(keys.mock.calls.length).toBeLessThan(10)
+  expect(log.decode.mock.calls.length).toBeLessThan(10)
   await log.clear()
   expect(await index.count()).toBe(0)
   await second.stop()
@@ -54,11 +59,10 @@ test('a first build that a stop has interrupted goes on after the next start', a
   progress.subscribe(({ entries }) => entries > 0 && stopping.resolve(first.stop()))
   await stopping.promise
 
-  const keys = vi.fn<typeof byTime.keys>(byTime.keys)
-  const second = await startPeer({ storage })
-  expect(await indexOf(logOf(second), { ...byTime, keys }).count()).toBe(count)
-  expect(keys.mock.calls.length).toBeGreaterThan(0)
-  expect(keys.mock.calls.length).toBeLessThan(count)
+  const log = counted(await startPeer({ storage }))
+  expect(await indexOf(log, byTime).count()).toBe(count)
+  expect(log.decode.mock.calls.length).toBeGreaterThan(0)
+  expect(log.decode.mock.calls.length).toBeLessThan(count)
 })
 
 test("an app's own folder `indexes` within the storage outlasts forget and an empty start", async () => {
@@ -88,7 +92,9 @@ test('the records have format 1', async () => {
   const level = new ClassicLevel<string, unknown>(join(storage, 'dynamesh-indexes'), {
     valueEncoding: 'json'
   })
-  const prefix = `${peer.peerId} 1 ["log","n",1,1] `
+  const [used = ''] = await level.keys({ gt: 'used ', lt: 'used!' }).all()
+  const prefix = used.slice('used '.length)
+  expect(prefix.replace(/"[\da-f]{32}"/, 'HASH')).toBe(`${peer.peerId} 1 ["log","n",1,1,HASH]0 `)
   const head = (await level.get(`${prefix}head`)) as { pages: [[string, number]] }
   const row = 'etea\x01d\xbf\xf0\0\0\0\0\0\0c\0ea\x014000000000000'
   expect(head).toMatchObject({
@@ -172,7 +178,7 @@ test('an index of an encrypted collection is not stored', async () => {
   expect(existsSync(join(storage, 'dynamesh-indexes'))).toBe(false)
 })
 
-test('bad arguments are refused, and too many or too long keys make an entry unreadable', async () => {
+test('bad arguments are refused, and too many or too long keys are left out and reported', async () => {
   const log = logOf(await startPeer())
   const index = indexOf(log, byTime)
   for (const call of [
@@ -197,7 +203,7 @@ test('bad arguments are refused, and too many or too long keys make an entry unr
   })
   const { entries, unreadable } = await bounded.entries()
   expect([entries, unreadable].map(list => list.map(({ id }) => id))).toEqual([
-    ['fits'],
+    ['fits', 'many'],
     ['long', 'many']
   ])
 })

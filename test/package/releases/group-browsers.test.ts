@@ -191,26 +191,24 @@ describe('the indexes of 0.10.0', () => {
   const release = new Release('827ddbd')
   const { writtenAt } = release.json<{ readonly writtenAt: number }>('library.json')
 
-  function expectResumed(found: Awaited<ReturnType<typeof readLibrary>>): void {
+  function expectAsScan(found: Awaited<ReturnType<typeof readLibrary>>): void {
     expect(found).toMatchObject({ entries: 2999, conflicts: ['0100', '0200'] })
     expect(found.indexed).toEqual(found.scanned)
-    // An index is a cache, so a release with a new format of indexes may read all entries again.
-    for (const [name, reads] of Object.entries(found.reads)) expect(reads, name).toBeLessThan(2950)
   }
 
-  test('in a folder go on where they were, and answer as a scan does', async () => {
+  test('in a folder are built again, and answer as a scan does', async () => {
     // An index that nobody uses is deleted after 30 days.
     putClockBack(writtenAt + 60_000)
     const storage = join(release.unpack('library.tar.gz', await temporaryFolder()), 'library')
     await using peer = await createPeer({ ...libraryOptions, storage })
-    expectResumed(await readLibrary(peer))
+    expectAsScan(await readLibrary(peer))
   })
 
-  test('in a browser go on where they were, and answer as a scan does', long, async () => {
+  test('in a browser are built again, and answer as a scan does', long, async () => {
     const databases = release.json<readonly DatabaseDump[]>('library.json.gz')
     const browsers = new GroupBrowsers(browser, page, writtenAt)
     const phone = await browsers.open('library', { databases, items: {} })
-    expectResumed(await phone('read'))
+    expectAsScan(await phone('read'))
   })
 })
 

@@ -22,37 +22,25 @@ export const libraryOptions = {
 const idsOf = ({ entries }: { readonly entries: readonly { readonly id: string }[] }): string[] =>
   entries.map(({ id }) => id)
 
-/** Answers each query by its index and by a scan, and says how many entries the indexes have read. */
+/** Answers each query by its index and by a scan. */
 export async function readLibrary(peer: Peer) {
   const log = peer.collection('log', {
     of: record({ kind: text(), at: number(), note: text(), ml: multiValue(number()) })
   })
-  const reads = { time: 0, odd: 0, words: 0, newest: 0 }
-  const counted =
-    <Result>(name: keyof typeof reads, read: (entry: Entry) => Result) =>
-    (entry: Entry): Result => {
-      reads[name]++
-      return read(entry)
-    }
-  const time = indexOf(log, { name: 'time', keys: counted('time', ({ kind, at }) => [[kind, at]]) })
+  const time = indexOf(log, { name: 'time', keys: ({ kind, at }) => [[kind, at]] })
   const odd = indexOf(log, {
     name: 'odd',
     version: 2,
-    keys: counted('odd', ({ at, note }) => [[at % 2 === 1, null, -at / 2], [note]])
+    keys: ({ at, note }) => [[at % 2 === 1, null, -at / 2], [note]]
   })
-  const words = searchOf(
-    log,
-    counted('words', ({ note }) => note)
-  )
-  const newest = searchOf(
-    log,
-    counted('newest', ({ kind, note }) => [kind, note]),
-    { name: 'newest', orderBy: ({ at }) => at }
-  )
+  const words = searchOf(log, ({ note }) => note)
+  const newest = searchOf(log, ({ kind, note }) => [kind, note], {
+    name: 'newest',
+    orderBy: ({ at }) => at
+  })
   const never = new AbortController().signal
   for (const index of [time, odd, words, newest])
     await until(index.progress(), ({ isWhole, isCurrent }) => isWhole && isCurrent, never)
-  const readsOfBuilds = { ...reads }
 
   const all = (await log.entries()).entries.map(({ id, value }) => ({ id, ...value }))
   const byTime = all.toSorted((a, b) => a.at - b.at)
@@ -60,7 +48,6 @@ export async function readLibrary(peer: Peer) {
     byTime.filter(holds).map(({ id }) => id)
   return {
     entries: all.length,
-    reads: readsOfBuilds,
     conflicts: idsOf(await conflictsOf(log).entries()),
     indexed: {
       doses: idsOf(await time.entries({ from: ['dose'], to: ['dose', 200] })),
