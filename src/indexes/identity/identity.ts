@@ -39,8 +39,10 @@ export function identityOf<Value>(
   { list, version: valueVersion = 1, type }: IndexableCollection<Value>,
   { name = '', version = 1, functions }: Recipe<Value>
 ): Identity {
+  // A later release may call a source closed that is open here, and must not trust these rows then.
+  const sources = functions.map(sourceOf).map(source => [source, isClosed(source)])
   const textOf = (hasDefaults: boolean): string => {
-    const hash = hashOf(JSON.stringify([functions.map(sourceOf), outlineOf(type, hasDefaults)]))
+    const hash = hashOf(JSON.stringify([sources, outlineOf(type, hasDefaults)]))
     return JSON.stringify([list, name, version, valueVersion, hash])
   }
   return {

@@ -3,9 +3,18 @@ import { join } from 'node:path'
 import { ClassicLevel } from 'classic-level'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { indexOf, neededFilesOf, searchOf } from '../../../src/entry/indexes.ts'
-import { number, record, text, type Peer } from '../../../src/entry/nodejs.ts'
+import {
+  authorityOf,
+  createKey,
+  issueTicket,
+  number,
+  record,
+  text,
+  type Peer,
+  type PeerOptions
+} from '../../../src/entry/nodejs.ts'
 import { withReadLog } from '../../../src/store/support/read-log.ts'
-import { startPeer, temporaryFolder } from '../../setup/peers.ts'
+import { addressOf, errorOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { until } from '../../setup/until.ts'
 
 type Recipe = { readonly title: string; readonly body: string; readonly at: number }
@@ -84,6 +93,35 @@ test("a helper that changes for one entry of many shows in a visit's first resul
   expect(await files()).toMatchObject([{ path: 'group/1/1234' }])
   await until(() => live.snapshot().isWhole)
   expect([...shown]).toEqual(['r1234'])
+})
+
+test('an offline client with a part of the list says that it cannot check its index', async () => {
+  const [key, storage] = [createKey(), await temporaryFolder()]
+  const ticketed = (terms: object): Partial<PeerOptions> => ({
+    authority: authorityOf(key),
+    ticket: ({ peerId }) => issueTicket(key, { cluster: 'test', peerId, ...terms })
+  })
+  const server = await startPeer(ticketed({ role: 'operator' }))
+  await fill(server, 3)
+  const grants = [{ prefix: 'recipes', read: true, write: true }]
+  const start = () => startPeer({ ...ticketed({ grants }), storage, join: [addressOf(server)] })
+  const below = (peer: Peer, limit: number) =>
+    indexOf(recipesOf(peer), { keys: ({ at }) => (at < limit ? [[at]] : []) })
+  const first = await start()
+  const built = below(first, 3)
+  await built.current()
+  expect(await found(built.entries())).toEqual(['r0', 'r1', 'r2'])
+  await first.stop()
+
+  const second = await start()
+  second.cutNetwork(true)
+  const index = below(second, 2)
+  const { entries, isWhole } = await index.entries()
+  expect([idsOf(entries), isWhole]).toEqual([['r0', 'r1'], false])
+  expect((await errorOf(() => index.count())).code).toBe('ERR_NOT_KNOWN_YET')
+  second.cutNetwork(false)
+  await index.current()
+  expect(await index.count()).toBe(2)
 })
 
 test('another orderBy gives another order', async () => {
