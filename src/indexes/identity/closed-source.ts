@@ -86,12 +86,20 @@ function namesIn(parameters: readonly string[]): string[] | undefined {
   return parameters.filter((token, at) => wholeName.test(token) && parameters[at + 1] !== ':')
 }
 
+/** True for a variable, which a parameter may bind, and for a method that asks for the language. */
+function isFree(tokens: readonly string[], at: number): boolean {
+  const [before, token = '', after] = [tokens[at - 1], tokens[at], tokens[at + 1]]
+  if (before === '.' || before === '?.') return /locale/i.test(token)
+  const isKey = after === ':' && (before === '{' || before === ',')
+  return wholeName.test(token) && !isKey && !operators.has(token) && !constants.has(token)
+}
+
 export function isClosedSource(source: string): boolean {
   const tokens = asArrow(tokensOf(source) ?? [])
   /** The brackets around the present token, each with the parameters of an arrow directly in it. */
   const scopes = [{ bracket: '(', names: [] as string[] }]
   for (let at = 0; at < tokens.length; at++) {
-    const [before = '(', token = '', after] = [tokens[at - 1], tokens[at], tokens[at + 1]]
+    const [before = '(', token = ''] = [tokens[at - 1], tokens[at]]
     const scope = scopes.at(-1)
     if (scope === undefined) return false
     const end = token === '(' ? closingOf(tokens, at) : at
@@ -104,13 +112,7 @@ export function isClosedSource(source: string): boolean {
     } else if (isOpening(token)) scopes.push({ bracket: token, names: [] })
     else if (isClosing(token)) scopes.pop()
     else if (token === ',') scope.names = []
-    else if (before === '.' || before === '?.') {
-      if (/locale/i.test(token)) return false
-    } else if (wholeName.test(token)) {
-      const isKey = after === ':' && (before === '{' || before === ',')
-      const isBound = scopes.some(({ names }) => names.includes(token))
-      if (!isKey && !isBound && !operators.has(token) && !constants.has(token)) return false
-    }
+    else if (isFree(tokens, at) && !scopes.some(({ names }) => names.includes(token))) return false
   }
   return tokens.includes('=>')
 }

@@ -75,7 +75,7 @@ const shifting =
 /** Has no free variable, so its stored index is resumed. The text 'fails' has no tenth letter. */
 const closed: Keys = ({ at, note }) =>
   note === 'fails'
-    ? [[note[9]!.trim(), at]]
+    ? [[(note[9] as string).trim(), at]]
     : note.split(' ').flatMap(word => (word === '' ? [] : [[word, at] as [string, number]]))
 
 async function expectSameAsScan(log: ReturnType<typeof logOf>, keysOf: Keys): Promise<void> {

@@ -191,7 +191,7 @@ test('two versions of an app keep their indexes, and old ones are bounded', asyn
 test('a wrong key costs only itself, also in the next visit, until the entry is mended', async () => {
   const storage = await temporaryFolder()
   const read = async (peer: Peer) => {
-    const index = indexOf(recipesOf(peer), { keys: r => [[0 / r.at], [r.body], [r.title]] })
+    const index = indexOf(recipesOf(peer), { keys: r => [[r.at / r.at], [r.body], [r.title]] })
     const { keys, unreadable } = await index.keys()
     return [keys.map(({ key }) => key[0]), unreadable.map(({ id, error }) => [id, error.code])]
   }
@@ -202,7 +202,7 @@ test('a wrong key costs only itself, also in the next visit, until the entry is 
   const second = await startPeer({ storage })
   expect(await read(second)).toEqual([['Satay'], [['a', 'ERR_KEY_TYPE']]])
   await recipesOf(second).put('a', satay)
-  expect(await read(second)).toEqual([[0, 'Satay', 'peanuts'], []])
+  expect(await read(second)).toEqual([[1, 'Satay', 'peanuts'], []])
 })
 
 test('a huge text, a number for a text and NaN for an order hide no entry', async () => {
