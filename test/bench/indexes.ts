@@ -42,14 +42,14 @@ const browser = bareBrowser(join(folder, 'profile'))
 try {
   const [long, short] = [await fill(entries), await fill(entries / 10)]
   await visit(`find('${short}', 1, true)`)
-  await visit(`findByHelper('${long}')`)
+  await visit(`findByClosure('${long}', 'note')`)
   const visits = {
     '40 rows by id': () => `rows('${long}')`,
     'reading all entries': () => `scan('${long}')`,
     'a first build': (round: number) => `find('${long}', ${round}, true)`,
     'a visit with indexes': (round: number) => `find('${long}', ${round}, false)`,
     'that visit with a tenth of the entries': () => `find('${short}', 1, false)`,
-    'a visit that checks an index with a helper': () => `findByHelper('${long}')`
+    'a visit that checks the index of a closure': () => `findByClosure('${long}', 'note')`
   }
   const costs = Object.entries(visits).map(([title, call]) => ({
     title,

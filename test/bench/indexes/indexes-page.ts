@@ -33,8 +33,6 @@ function indexesOf(log: Awaited<ReturnType<typeof open>>['log'], version: number
   return { byTime, byWord }
 }
 
-const wordsOf = (note: string): string[][] => note.split(/\W+/).map(word => [word])
-
 let editing: (() => Promise<unknown>) | undefined
 
 const indexesPage = {
@@ -75,9 +73,11 @@ const indexesPage = {
     return `${doses.entries[0]?.value.at} ${teeth.entries.length}`
   },
 
-  /** The function calls a helper, so each visit checks the stored index against it. */
-  async findByHelper(id: string): Promise<string> {
-    const index = indexOf(await openAndEdit(id), { keys: ({ note }) => wordsOf(note) })
+  /** The function is a closure, so each visit checks its index. A minifier would inline a helper. */
+  async findByClosure(id: string, field: 'note' | 'kind'): Promise<string> {
+    const index = indexOf(await openAndEdit(id), {
+      keys: value => value[field].split(/\W+/).map(word => [word])
+    })
     return String(await index.count({ prefix: ['tooth'] }))
   },
 
