@@ -100,7 +100,7 @@ describe('the app and the integrations', () => {
     const ofCheck = ['changeOf', 'differsIn', 'effectOf', 'mergedEntry']
     const ofSchema = ['issuesOf', 'newIssueOf', 'Issue', 'Schema', 'blankLeavesOf']
     const ofLocks = ['ancestorsAt', 'ancestorsIfMoved']
-    const others = ['rebased', 'copyWithoutMinusZero', 'isInvitationLink', 'OutlinedEntry']
+    const others = ['rebased', 'jsonCopy', 'isInvitationLink', 'OutlinedEntry']
     expect(new Set(names)).toEqual(new Set([...ofCheck, ...ofSchema, ...ofLocks, ...others]))
   })
 

@@ -7,7 +7,7 @@ import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { StoreError } from '../../dynamo/core/errors.ts'
 import type { Remarks } from '../../store/api/remarks.ts'
 import type { Entry } from '../../store/api/collections.ts'
-import { copyWithoutMinusZero } from '../../store/peer/collections/json-codec.ts'
+import { jsonCopy } from '../../store/peer/collections/json-codec.ts'
 import { printableJson } from '../../store/support/escape.ts'
 
 /** A page is rendered again and again, and one warning is enough. */
@@ -29,7 +29,7 @@ export function plainEntries<Value>(
   const failures = new Map<string, StoreError>()
   const plain = rows.flatMap(({ id, value, ...remarks }) => {
     try {
-      return [{ id, value: copyWithoutMinusZero(value), ...plainRemarks(remarks) }]
+      return [{ id, value: jsonCopy(value), ...plainRemarks(remarks) }]
     } catch (error) {
       failures.set(printableJson([list, id]), error as StoreError)
       return []
@@ -51,7 +51,7 @@ export function plainEntries<Value>(
  */
 function plainRemarks<Value>(remarks: Remarks<Value>): Remarks<Value> {
   try {
-    return copyWithoutMinusZero(remarks)
+    return jsonCopy(remarks)
   } catch {
     return {}
   }

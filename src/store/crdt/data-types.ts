@@ -75,7 +75,7 @@ export function text(fallback = ''): DataType<string> {
 }
 
 /**
- * A {@link register} of a number. For amounts that add up, see {@link counter}.
+ * A {@link register} of a number, in which -0 becomes 0. For amounts that add up, see {@link counter}.
  *
  * @example record({ price: number() })
  */

@@ -19,33 +19,24 @@ import { kindOf, reasonOf, textOf, utf8 } from '../../support/text.ts'
  */
 export function json<Value = Json>(..._json: OnlyJson<Value>): Codec<Value> {
   return {
-    encode: value => utf8(jsonText(value, false)),
+    encode: value => utf8(checked(value, false, JSON.stringify)),
     decode: bytes => decodeJson(bytes) as Value
   }
 }
 
 /**
- * A copy in which -0 has become 0. It throws for all else that `json()` refuses.
- *
- * @example copyWithoutMinusZero({ x: Math.round(-0.25) })
- */
-export function copyWithoutMinusZero<Value>(value: Value): Value {
-  // The `true` lets -0 pass the check, and `JSON.stringify` writes it as 0.
-  return JSON.parse(jsonText(value, true)) as Value
-}
-
-/**
- * A copy that the caller cannot change afterwards. Throws for what JSON would change.
+ * A copy that the caller cannot change afterwards. Throws for what JSON would change, except that -0
+ * becomes 0: an amount such as `Math.round(-0.25)` must not fail a write.
  *
  * @example const copy = jsonCopy({ title: 'Milk' })
  */
 export function jsonCopy<Value>(value: Value): Value {
-  return checked(value, false, copyOf) as Value
+  return checked(value, true, copyOf) as Value
 }
 
 /** Each edit makes a copy. For a small value, this is quicker than a trip through JSON text. */
 function copyOf(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value
+  if (typeof value !== 'object' || value === null) return value === 0 ? 0 : value
   if (Array.isArray(value)) return Array.from(value, copyOf)
   const copy: Record<string, unknown> = { ...value }
   for (const name of Object.keys(copy)) {
@@ -54,9 +45,6 @@ function copyOf(value: unknown): unknown {
   }
   return copy
 }
-
-const jsonText = (value: unknown, takesMinusZero: boolean): string =>
-  checked(value, takesMinusZero, JSON.stringify)
 
 function checked<Result>(
   value: unknown,

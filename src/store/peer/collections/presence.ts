@@ -21,7 +21,7 @@ import { live } from '../../support/live.ts'
 import { untilStopped, withReason } from '../../engine/runtime/stop-reason.ts'
 import { kindOf, utf8, utf8Bytes } from '../../support/text.ts'
 import { compare } from '../../crdt/dot-store.ts'
-import { copyWithoutMinusZero } from './json-codec.ts'
+import { jsonCopy } from './json-codec.ts'
 import {
   decodeVisitorState,
   encodeVisitorState,
@@ -68,7 +68,7 @@ export function presenceOf<State>(dependencies: VisitDependencies, room: string)
     ...untilStopped(dependencies.peer.stopped(), running, reason => withReason([], reason)),
     set: given => {
       // A pointer's position is -0 after `Math.round(-0.25)`.
-      const { name, state } = copyWithoutMinusZero(given ?? { name: '', state: undefined })
+      const { name, state } = jsonCopy(given ?? { name: '', state: undefined })
       if (typeof name !== 'string')
         throw new StoreError(
           'ERR_VALUE_TYPE',

@@ -152,9 +152,11 @@ describe('a number', () => {
             status: 422,
             json: saying(`${digits} at line 1, column 6`)
           })
-      expect((await send('PUT', target, '{"n":-0}')).status).toBe(422)
     }
+    expect((await send('PUT', path, '{"n":-0}')).status).toBe(422)
     expect(peer.status().keys).toBe(0)
+    await send('PUT', '/collections/sums/entries/7', '{"n":-0}')
+    expect((await send('GET', '/collections/sums/entries/7')).json['value']).toEqual({ n: 0 })
   })
 
   test('may be spelt in any way, and digits in a text are no number', async () => {
