@@ -26,5 +26,6 @@ export type {
 } from '../indexes/types.ts'
 export { conflictsOf } from '../indexes/search/conflicts-of.ts'
 export { searchOf } from '../indexes/search/search-of.ts'
+export { sortKeyOf } from '../indexes/search/sort-key.ts'
 export type { Search, SearchOptions, SearchQuery, SearchTexts } from '../indexes/search/types.ts'
 export { type EntryFiles, neededFilesOf } from '../indexes/search/needed-files-of.ts'

@@ -10,7 +10,7 @@ import { kindOf } from '../../store/support/text.ts'
 import { indexBy } from '../index-of.ts'
 import type { Index, IndexableCollection, IndexKeyPart } from '../types.ts'
 import type { SearchOptions, SearchTexts } from './types.ts'
-import { keysOfText, tokenizerVersion } from './words.ts'
+import { keysOfText, wordsVersion } from './words.ts'
 
 /** A long text is split into words piece by piece, so that the page can draw in between. */
 const pieceLength = 2000
@@ -30,7 +30,7 @@ export function searchIndexOf<Value>(
       'searchOf needs functions for the texts and for orderBy, as in searchOf(log, entry => entry.note).'
     )
   return indexBy(collection, {
-    name: `search.${tokenizerVersion}:${name}`,
+    name: `search.${wordsVersion}:${name}`,
     version,
     functions: [textsOf, ...(orderBy ? [orderBy] : [])],
     *keyBatches(value) {

@@ -1,7 +1,13 @@
 /** Word search, conflicts and needed files on real peers. */
 import * as fc from 'fast-check'
 import { expect, onTestFinished, test } from 'vitest'
-import { conflictsOf, neededFilesOf, searchOf } from '../../../src/entry/indexes.ts'
+import {
+  conflictsOf,
+  indexOf,
+  neededFilesOf,
+  searchOf,
+  sortKeyOf
+} from '../../../src/entry/indexes.ts'
 import {
   authored,
   counter,
@@ -81,6 +87,27 @@ test('a pasted page is searched for, although a query has a bound', async () => 
   await log.put('a', page)
   await log.put('b', 'word1')
   expect(idsOf(await searchOf(log, note => note).entries(page))).toEqual(['a'])
+})
+
+test('a number does not go on in the next text of its entry', async () => {
+  const log = (await startPeer()).collection('log', { of: record({ a: text(), b: text() }) })
+  await log.put('apart', { a: 'room 1', b: '250 guests' })
+  await log.put('whole', { a: 'rent', b: '1 250' })
+  expect(idsOf(await searchOf(log, ({ a, b }) => [a, b]).entries('1250'))).toEqual(['whole'])
+})
+
+test('an index sorts by the sort keys of names, and by a number that was -0', async () => {
+  const of = record({ name: text(), owes: number(), paid: multiValue(number()), n: counter() })
+  const people = (await startPeer()).collection('people', { of })
+  for (const name of ['Ben', 'Zoe', 'anna', 'Ärztehaus'])
+    await people.put(name, { name, owes: Math.round(-0.25), paid: { value: -0 }, n: -0 })
+  await people.update('Ben', ben => ben && { ...ben, owes: 5 })
+  await people.update('Ben', ben => ben && { ...ben, owes: ben.owes * -0 })
+  const index = indexOf(people, { name: 'name', keys: each => [[each.owes, sortKeyOf(each.name)]] })
+  const { entries } = await index.entries()
+  expect(idsOf({ entries })).toEqual(['anna', 'Ärztehaus', 'Ben', 'Zoe'])
+  for (const { value } of entries)
+    expect(value).toMatchObject({ owes: 0, paid: { value: 0 }, n: 0 })
 })
 
 test('wrong arguments get an error, and an entry without a text is reported', async () => {

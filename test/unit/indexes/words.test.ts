@@ -1,48 +1,16 @@
 /** The tokenizer of a search, with sentences of real languages. */
+import { createHash } from 'node:crypto'
+import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { keysOfText, prefixesOfQuery, tokenizerVersion } from '../../../src/indexes/search/words.ts'
+import { keysOfText, prefixesOfQuery, wordsVersion } from '../../../src/indexes/search/words.ts'
+import { examples } from './word-examples.ts'
 
 function finds(query: string, text: string): boolean {
   const [keys, prefixes] = [keysOfText(text), prefixesOfQuery(query)]
   return prefixes.length > 0 && prefixes.every(prefix => keys.some(key => key.startsWith(prefix)))
 }
 
-test.for([
-  [
-    'English',
-    "Ada's fever: 38.5°C",
-    ['FEV', 'ada', "ada's", 'ada’s', '38.5', 'fever ada'],
-    ['ever', 'fever ben', '39']
-  ],
-  ['French', "Crème à l'œuf", ['creme', 'CRÈME', 'cre\u0300me', 'oeuf', "l'oeuf"], ['euf']],
-  ['German', 'Große Übel\u00adkeit', ['grosse', 'GROẞE', 'ubelkeit', 'übel'], ['keit']],
-  ['Turkish', 'İlaç ılık', ['ilac', 'İLAÇ', 'ILIK', 'ilik'], ['lac']],
-  ['Polish', 'Łódź, gorączka', ['lodz', 'goracz'], ['odz']],
-  ['Vietnamese', 'Đã uống sữa', ['da uong sua', 'SỮA'], ['ong']],
-  ['Greek', 'Πυρετός', ['πυρετοσ', 'ΠΥΡΕΤΟΣ', 'πυρ'], ['ρετος']],
-  ['Russian', 'Ребёнок спит', ['ребенок', 'СПИ'], ['бенок']],
-  ['Arabic', 'شَرِبَ الحَلِيب', ['شرب', 'الحل'], ['ماء']],
-  ['Hebrew', 'שָׁתָה חָלָב', ['חלב', 'שת'], ['לב']],
-  ['Hindi', 'दूध पिया', ['दूध', 'पि'], ['दध', 'या']],
-  [
-    'Chinese',
-    '宝宝今天喝了120ml牛奶。',
-    ['牛奶', '奶', '今天喝', '120', '宝宝 牛奶'],
-    ['奶牛', '明天']
-  ],
-  [
-    'Japanese',
-    '東京と京都でミルクを飲んだ',
-    ['京都', 'みるく', 'ﾐﾙｸ', '東京と京都でミルクを飲'],
-    ['東京都', '飲んた', '東京と京都でミルクを買']
-  ],
-  ['Korean', '아기가 분유를 먹었다', ['분유', '먹었', '아기'], ['우유']],
-  ['Thai', 'วันนี้ลูกดื่มนมแล้ว', ['นม', 'ดื่ม', 'ลูกดื่มนมแล้ว'], ['น้ำ', 'ลูกดื่มนมแล้วนะ']],
-  ['fractions', '1½ spoons', ['1', '½', '1/2', '1½'], ['11']],
-  ['Arabic and Persian digits', '٣٨ ۱۲۰', ['38', '۳۸', '120', '١٢'], ['39']],
-  ['zero-width spaces', 'cough\u200bsyrup ดื่ม\u200bนม', ['syrup', 'ดื่มนม'], ['rup']],
-  ['emoji', 'Bath🛁 and ❤️', ['🛁', '❤', 'bath'], ['🍼', '', ' ?! ']]
-] as const)('%s', ([, text, found, missed]) => {
+test.for(examples)('%s', ([, text, found, missed]) => {
   expect(found.filter(query => !finds(query, text))).toEqual([])
   expect(missed.filter(query => finds(query, text))).toEqual([])
 })
@@ -61,9 +29,50 @@ test('a key is short however long its word is', () => {
   expect(finds(text, text)).toBe(true)
 })
 
-test('the keys of version 1, which stored indexes hold', () => {
-  expect([tokenizerVersion, keysOfText("L'été, Straße 7 ミルク")]).toEqual([
-    1,
-    ['lete', 'ete', 'strasse', '7', 'みるく', 'るく', 'く']
-  ])
+test('a text is found at each key that is pressed, while one of its words is typed', async () => {
+  const pieces = [...'0012359 .,:/-+#&aü€月日년한กلاهשה', "'", '2027', '250', '03']
+  const word = fc.string({ unit: fc.constantFrom(...pieces), maxLength: 14 })
+  await fc.assert(
+    fc.property(word, word, word, (before, typed, untyped) => {
+      fc.pre(prefixesOfQuery(typed).length > 0)
+      expect(finds(typed, `${before}\n${typed}${untyped}`)).toBe(true)
+    }),
+    { numRuns: 3000 }
+  )
+})
+
+test.for([
+  '1',
+  '1.',
+  '1-',
+  '1 000',
+  ',000',
+  'a-',
+  'a+',
+  '0',
+  '月1',
+  '한',
+  'ו',
+  '★\u200d',
+  'a\u0301',
+  ' '
+])('a long repetition of %j has few and short keys', piece => {
+  const keys = keysOfText(piece.repeat(50_000))
+  expect(keys.length).toBeLessThan(100)
+  expect(keys.filter(key => key.length > 80)).toEqual([])
+})
+
+test('a letter keeps only its first 30 marks', () => {
+  expect(keysOfText(`ཀ${'\u0f71\u0f72'.repeat(50_000)}`).map(key => key.length)).toEqual([31])
+})
+
+test('the keys of version 2, which stored indexes hold', () => {
+  const hash = createHash('sha256')
+  for (const [, text] of examples) hash.update(keysOfText(text).join('\n'))
+  // Beyond the first two planes there are only Han, tags and characters that nobody has assigned.
+  for (let first = 0; first < 0x20000; first += 0x100) {
+    const words = Array.from({ length: 0x100 }, (_, at) => `a${String.fromCodePoint(first + at)}b`)
+    hash.update(keysOfText(words.join(' ')).join('\n'))
+  }
+  expect([wordsVersion, hash.digest('hex').slice(0, 16)]).toEqual([2, 'a39a7543287b6619'])
 })
