@@ -30,7 +30,7 @@ test('a key is short however long its word is', () => {
 })
 
 test('a text is found at each key that is pressed, while one of its words is typed', async () => {
-  const pieces = [...'0012359 .,:/-+#&aü€月日년한กلاهשה', "'", '2027', '250', '03']
+  const pieces = [...Array.from('0012359 .,:/-+#&aü€月日년한กلاهשה'), "'", '2027', '250', '03']
   const word = fc.string({ unit: fc.constantFrom(...pieces), maxLength: 14 })
   await fc.assert(
     fc.property(word, word, word, (before, typed, untyped) => {

@@ -49,6 +49,7 @@ export function prefixesOfRuns(query: string): readonly string[] {
       .filter((piece, at, all) => !all[at - 1]?.endsWith(piece))
       .map(keystrokesOf)
     const isBeingTyped = index + letters.length === query.length
-    return isBeingTyped ? pieces.with(-1, (pieces.at(-1) as string).trimEnd()) : pieces
+    if (isBeingTyped) pieces.push((pieces.pop() as string).trimEnd())
+    return pieces
   })
 }
