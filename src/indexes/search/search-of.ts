@@ -18,7 +18,8 @@ const wordsMax = 256
 
 /**
  * Returns a word search of a collection on this device. It finds the beginnings of words, and
- * ignores case and accents.
+ * ignores case and accents. It finds dates, amounts and symbols in the forms that people type, and
+ * gives the same results on every device.
  *
  * In Chinese, Japanese, Korean, Thai, Lao, Khmer and Burmese, it finds any part of a text. A query
  * without words finds nothing. Only the first 40 letters of a word count, and only the 256 longest
