@@ -14,6 +14,7 @@ export type {
   GroupFiles,
   GroupFilesCalls,
   GroupFilesOptions,
+  MissingFile,
   MissingPart,
   SwitchOffCheck
 } from '../groups/files/types.ts'

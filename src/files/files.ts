@@ -43,7 +43,7 @@ import { failedView, isTransient, liveFile } from './file-view.ts'
 import { workOfFiles } from './files-part.ts'
 import { RowCache } from './row-cache.ts'
 import { LostGrants } from './lost-grants.ts'
-import { decrypt } from './chunks.ts'
+import { decrypt, inMemory } from './chunks.ts'
 import { checkedReference, type FileReference } from './reference.ts'
 import { catalogOf, type Remote } from './remote.ts'
 import { Reconciler } from './reconciler.ts'
@@ -72,6 +72,8 @@ export interface FileInternals extends Pick<FileQueue, 'enqueue'> {
   readonly closed: AbortSignal
   /** Gets a file's ciphertext, from this device or else from the remote. */
   encrypted(file: FileReference): Promise<Blob>
+  /** Reads a file's ciphertext into memory, if this device has it. It is not verified. */
+  onDevice(path: string): Promise<Blob | undefined>
   /** Makes a file unsent again, if this device has it. */
   sendAgain(path: string): Promise<void>
   /** True if any tab has added a file that is still unsent. */
@@ -194,6 +196,7 @@ class DeviceFiles implements Files {
       enqueue: (file, stored) => files.#enqueuing(() => files.#queue.enqueue(file, stored)),
       // `false` leaves the file free to be evicted from the cache.
       encrypted: file => files.#fetcher.obtain(file, false, files.#closed.signal),
+      onDevice: path => rows.read(path).then(found => found && inMemory(found.blob)),
       sendAgain: async path => {
         if (rows.get(path)?.isSent === true)
           await rows.change(path, row => ({ ...row, isSent: false }))

@@ -41,7 +41,8 @@ export class FileCarrier {
   }
 }
 
-async function download(album: Album, name: string, signal: AbortSignal): Promise<Blob> {
+/** Rejects unless the bytes fit the name. */
+export async function download(album: Album, name: string, signal: AbortSignal): Promise<Blob> {
   const parts: Uint8Array<ArrayBuffer>[] = []
   await album.read(name, 0, part => parts.push(part), signal)
   const blob = new Blob(parts)

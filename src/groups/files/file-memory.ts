@@ -23,6 +23,9 @@ export interface NamedFiles {
   readonly sources: readonly string[]
 }
 
+/** A key of a history's record, by the name of a file. */
+export type RecordKeys = Readonly<Record<string, readonly [list: string, item: string]>>
+
 export interface FileMemory {
   /** The replica that this memory is about. A storage that was emptied begins with no memory. */
   readonly replicaId: string
@@ -39,10 +42,10 @@ export interface FileMemory {
    */
   readonly unexplained: readonly string[]
   /**
-   * The files that the group's history refers to, which `needed` does not cover. They were found by
-   * the last search of all stored values, at the time `wallMs`.
+   * The files that the group's history refers to, which `needed` does not cover. For each, the last
+   * search of all stored values has noted the key of one record that refers to it.
    */
-  readonly recorded?: { readonly files: readonly string[]; readonly wallMs: number } | undefined
+  readonly recordKeys?: RecordKeys | undefined
 }
 
 /** Stores what `change` returns, in one transaction with the read, and resolves to it. */

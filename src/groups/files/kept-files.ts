@@ -64,16 +64,10 @@ export interface KeptFiles {
 }
 
 /**
- * The files that only a history refers to are searched for again after this time, because nothing
- * announces that a history record has expired.
- */
-const recordedMsMax = 7 * 86_400_000
-
-/**
  * Returns the files that these albums must keep. `mode` is one of:
  * - `'sweep'` skips the search of all stored values if there is nothing to release. That is so if
- *   the albums keep only the files that `needed` names, and those that a recent search has found in
- *   history records.
+ *   the albums keep only the files that `needed` names, and those that the last search has found in
+ *   history records that still exist.
  * - `'always search'` never skips the search.
  * - `'trust needed'` searches too, and then releases each file that neither `needed` nor the search
  *   has named, without `releaseTest`. The app vouches that `needed` covers the values that cannot
@@ -87,7 +81,7 @@ export async function keptFiles(
 ): Promise<KeptFiles> {
   const { peer, warn } = dependencies
   const { needed, sources, losers, isComplete } = await askApp(dependencies, signal)
-  const unchanged = mode === 'sweep' && (await unchangedFiles(dependencies, albums, needed))
+  const unchanged = mode === 'sweep' && (await unchangedFiles(dependencies, albums, needed, signal))
   if (unchanged) {
     await remember(dependencies, { albums, needed, sources })
     return { names: unchanged, mayLackNames: false }
@@ -151,27 +145,35 @@ function releaseTest(
 }
 
 /**
- * The shortcut that spares a sweep the search. Returns the files that the albums keep, if those are
- * exactly the needed files, or the needed files and those that a recent search has found in history
- * records. Resolves to `undefined` if a search is necessary.
+ * The shortcut that spares a sweep the search. Returns the needed files and those that the last
+ * search has found in history records, if the albums keep exactly these, or only the needed ones.
+ * Resolves to `undefined` if a search is necessary.
  */
 async function unchangedFiles(
-  { peer: { replicaId }, changeMemory }: KeptFilesDependencies,
+  { peer, changeMemory }: KeptFilesDependencies,
   albums: readonly SeenAlbum[],
-  needed: ReadonlySet<string>
+  needed: ReadonlySet<string>,
+  signal: AbortSignal
 ): Promise<readonly string[] | undefined> {
   if (albums.some(({ state }) => state.isDue)) return undefined
-  const areKept = (names: ReadonlySet<string>): boolean => {
-    const digest = digestOfNames(names)
-    return albums.every(({ state }) => state.digest === digest)
-  }
-  if (areKept(needed)) return [...needed]
-  const empty = { replicaId, relays: [], named: [], unexplained: [] }
-  const { recorded }: FileMemory = await changeMemory(stored => stored ?? empty).catch(() => empty)
-  if (recorded === undefined || Math.abs(Date.now() - recorded.wallMs) > recordedMsMax)
-    return undefined
-  const names = new Set([...needed, ...recorded.files])
-  return areKept(names) ? [...names] : undefined
+  const empty: FileMemory = { replicaId: peer.replicaId, relays: [], named: [], unexplained: [] }
+  const { named, recordKeys = {} } = await changeMemory(stored => stored ?? empty).catch(
+    () => empty
+  )
+  // Ada has deleted her only photo, and the relay has then lost its disk. The empty album fits
+  // `needed`, but the photo may be in the bin.
+  const hasNewAlbum = albums.some(({ state }) => state.version === '')
+  if (hasNewAlbum && filesOf(named).some(name => !needed.has(name))) return undefined
+  const recorded = Object.entries(recordKeys).filter(([name]) => !needed.has(name))
+  const names = new Set([...needed, ...recorded.map(([name]) => name)])
+  const areKept = (digest: string): boolean => albums.every(({ state }) => state.digest === digest)
+  if (![needed, names].map(each => digestOfNames(each)).some(areKept)) return undefined
+  // A record never changes. So it keeps its files until it has expired or was erased.
+  return readAlone(peer, async () => {
+    for (const [, key] of recorded)
+      if ((await peer.get(key, { r: 1, signal })).values.length === 0) return undefined
+    return [...names]
+  })
 }
 
 const filesOf = (named: readonly NamedFiles[]): string[] => named.flatMap(({ files }) => files)
@@ -296,10 +298,8 @@ async function remember(
       name => !everNamed.has(name) && found?.names.has(name) !== true
     )
     const relays = [...new Set([...(before?.relays ?? []), ...albums.map(({ relay }) => relay)])]
-    const recorded = found
-      ? { files: [...found.recordedNames], wallMs: Date.now() }
-      : before?.recorded
-    after = { replicaId, relays, named, unexplained, ...(recorded?.files.length && { recorded }) }
+    const { recordKeys } = found ?? before ?? {}
+    after = { replicaId, relays, named, unexplained, ...(recordKeys && { recordKeys }) }
     return after
   }
   return changeMemory(change).catch(() => after ?? change(undefined))

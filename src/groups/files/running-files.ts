@@ -25,11 +25,12 @@ import { readOnlyError } from '../../store/engine/input/read-only.ts'
 import { fileName } from '../../relay-formats/album.ts'
 import { isReadOnly } from '../../store/peer/derived-invites.ts'
 import { PublicPeer } from '../../store/peer/peer.ts'
+import { peerHistories } from '../../store/support/history-lists.ts'
 import { cell, live, until, type Live } from '../../store/support/live.ts'
 import { AlbumRemote, type AlbumRemoteDependencies } from './album-remote.ts'
+import { backupContent, stillReferenced } from './backup-content.ts'
 import { joinBackup, splitBackup } from './backup-file.ts'
 import { withoutOrigin } from './backup-origin.ts'
-import { neededFiles } from './needed-files.ts'
 import { pathOfName } from './paths.ts'
 import { albumsOf, Sweeper, type SweeperDependencies } from './sweeper.ts'
 import type { GroupBackup, GroupFiles, MissingPart, SwitchOffCheck } from './types.ts'
@@ -373,22 +374,23 @@ export class RunningFiles {
 
   async #export(options: ExportOptions | undefined): Promise<GroupBackup> {
     const { peer, needed } = this.#dependencies
+    const { signal } = this.#closed
     const opened = await this.#open()
+    // The last changes may not have their records yet.
+    await peerHistories.get(peer)?.flush?.()
     const chunks: Blob[] = []
     for await (const chunk of peer.export(options)) chunks.push(new Blob([chunk]))
-    const files = new Map<string, Blob>()
-    const missing: FileReference[] = []
-    for (const [name, file] of (await neededFiles(needed, peer)).files) {
-      const blob = await opened.encrypted(file).catch(() => undefined)
-      if (this.#closed.signal.aborted) throw closedError()
-      if (blob === undefined) missing.push(file)
-      else files.set(name, blob)
-    }
-    if (missing.length > 0 && options?.allowIncomplete !== true)
+    const sources = { ...this.#albums(), peer, needed, signal }
+    const { files, missing, mayLackMore } = await backupContent(sources, opened)
+    if (signal.aborted) throw closedError()
+    const awaited = missing.filter(({ isGone }) => !isGone).map(({ path }) => path)
+    if ((awaited.length > 0 || mayLackMore) && options?.allowIncomplete !== true)
       throw new StoreError(
         'ERR_BACKUP_INCOMPLETE',
-        `No backup was made, because neither this device nor a reachable relay has ${missing.length} of the files. Try again when you are online.`,
-        { details: { missing: missing.map(({ path }) => path) } }
+        awaited.length > 0
+          ? `No backup was made, because neither this device nor a reachable relay has ${awaited.length} of the files. Try again when you are online.`
+          : 'No backup was made, because this page cannot decrypt a history to find its files. Open its collection with history.keep, or try again when you are online.',
+        { details: { missing: awaited } }
       )
     const entries = await withoutOrigin(new Blob(chunks))
     return { backup: joinBackup({ files, entries }), missing }
@@ -399,16 +401,16 @@ export class RunningFiles {
    */
   async #import(backup: Blob, options: ImportOptions | undefined): Promise<ImportResult> {
     const { peer, needed } = this.#dependencies
+    const { signal } = this.#closed
     if (!(backup instanceof Blob))
       throw new StoreError('ERR_VALUE_TYPE', 'A backup with files must be a Blob or a File.')
     const { files, entries } = await splitBackup(backup)
     const result = await peer.import(entries, options)
     let damaged = 0
-    for (const [name, { path, hash }] of (await neededFiles(needed, peer)).files) {
-      const blob = files.get(name)
-      if (blob === undefined) continue
-      if ((await hashOf(blob)) !== hash) damaged += 1
-      else await this.#whileAdding(opened => opened.enqueue({ path, hash }, blob))
+    for (const [name, blob] of await stillReferenced({ peer, needed, signal }, files)) {
+      const hash = await hashOf(blob)
+      if (fileName(hash, blob.size) !== name) damaged += 1
+      else await this.#whileAdding(opened => opened.enqueue({ path: pathOfName(name), hash }, blob))
     }
     if (damaged === 0) return result
     throw new StoreError(

@@ -18,6 +18,7 @@ import type { Peer } from '../../store/api/peer.ts'
 import { peerHistories, recordedCollectionOf } from '../../store/support/history-lists.ts'
 import type { ReadLog } from '../../store/support/read-log.ts'
 import { textOf } from '../../store/support/text.ts'
+import type { RecordKeys } from './file-memory.ts'
 
 const pageItemsMax = 250
 /** A file's name begins with this many digits of its hash. */
@@ -31,8 +32,8 @@ const tabByte = 9
 export interface StoredReferences {
   /** The names of the files that a stored value refers to. */
   readonly names: ReadonlySet<string>
-  /** Those of them that a record of a history refers to. */
-  readonly recordedNames: ReadonlySet<string>
+  /** Those of them that a record of a history refers to, each with one such record. */
+  readonly recordKeys: RecordKeys
   /** The sources with a value that is not plain text, so that it may hide a reference. */
   readonly opaqueSources: ReadonlySet<string>
   /**
@@ -61,38 +62,41 @@ export async function storedReferences(
   signal: AbortSignal
 ): Promise<StoredReferences> {
   const byHash = new Map([...suspects].map(name => [name.slice(0, hashDigits), name]))
-  const [inEntries, inRecords] = [new Set<string>(), new Set<string>()]
-  const search = (text: string, names: Set<string>): void => {
-    for (const [, bytes, hash = ''] of text.matchAll(/group\/(\d+)\/([\da-f]{32})/g))
-      names.add(fileName(hash, Number(bytes)))
-    // The lookahead finds overlapping matches, so a hash is also found inside longer hex text.
-    for (const [, hash = ''] of text.matchAll(/(?=([\da-f]{32}))/g)) {
-      const name = byHash.get(hash)
-      if (name !== undefined) names.add(name)
+  const names = new Set<string>()
+  const recordKeys: Record<string, RecordKey> = {}
+  const search = (text: string, recordKey?: RecordKey): void => {
+    const add = (name: string | undefined): void => {
+      if (name === undefined || !isFileName(name)) return
+      names.add(name)
+      if (recordKey !== undefined) recordKeys[name] = recordKey
     }
+    for (const [, bytes, hash = ''] of text.matchAll(/group\/(\d+)\/([\da-f]{32})/g))
+      add(fileName(hash, Number(bytes)))
+    // The lookahead finds overlapping matches, so a hash is also found inside longer hex text.
+    for (const [, hash = ''] of text.matchAll(/(?=([\da-f]{32}))/g)) add(byHash.get(hash))
   }
-  for (const loser of losers) search(JSON.stringify(loser), inEntries)
+  for (const loser of losers) search(JSON.stringify(loser))
   const decoder = new TextDecoder()
   const opaqueSources = new Set<string>()
   let hasOpaqueRecords = false
-  for await (const { source, value, isRecord } of storedValues(peer, signal)) {
+  for await (const { source, value, recordKey } of storedValues(peer, signal)) {
     const plain = textOf(value)
     if (plain === undefined || value.some(byte => byte < tabByte)) {
       opaqueSources.add(source)
-      hasOpaqueRecords ||= isRecord === true
+      hasOpaqueRecords ||= recordKey !== undefined
     }
-    search(plain ?? decoder.decode(value), isRecord ? inRecords : inEntries)
+    search(plain ?? decoder.decode(value), recordKey)
   }
-  const recordedNames = new Set([...inRecords].filter(isFileName))
-  const names = new Set([...[...inEntries].filter(isFileName), ...recordedNames])
-  return { names, recordedNames, opaqueSources, hasOpaqueRecords }
+  return { names, recordKeys, opaqueSources, hasOpaqueRecords }
 }
+
+type RecordKey = RecordKeys[string]
 
 interface StoredValue {
   readonly source: string
   readonly value: Uint8Array
-  /** True for a record of a history. It is decrypted if this page has the keys of its collection. */
-  readonly isRecord?: boolean
+  /** Only a record of a history has it. It is decrypted if this page has the keys of its collection. */
+  readonly recordKey?: RecordKey | undefined
 }
 
 /** Yields each sibling of each key on this device: first the plain keys, and then list by list. */
@@ -116,7 +120,11 @@ async function* storedValues(peer: Peer, signal: AbortSignal): AsyncGenerator<St
       const page = await peer.range(list, { ...options, from, limit: pageItemsMax })
       for (const { values, itemText = '' } of page.entries)
         for (const stored of values)
-          yield { source, value: open?.(name, itemText, stored) ?? stored, isRecord }
+          yield {
+            source,
+            value: open?.(name, itemText, stored) ?? stored,
+            recordKey: isRecord ? [name, itemText] : undefined
+          }
       from = page.next
     } while (from !== undefined)
   }

@@ -34,15 +34,26 @@ export interface GroupFilesOptions {
   readonly cacheBytesMax?: number | undefined
 }
 
+/** A file that a backup lacks. It has only a `path` unless the option `needed` has listed it. */
+export interface MissingFile extends Partial<FileReference> {
+  /** The `path` of the file's reference. */
+  readonly path: string
+  /**
+   * True if `needed` does not list the file, as with a photo in the bin, and the relay says that it
+   * does not have it. Such a file fails no backup.
+   */
+  readonly isGone?: true
+}
+
 /** What `files.export()` gives. */
 export interface GroupBackup {
   /** The group's entries and files. It is not encrypted. */
   readonly backup: Blob
   /**
-   * With `allowIncomplete`, the files that it lacks, because neither this device nor a reachable
-   * relay has them.
+   * The files that it lacks, because neither this device nor a reachable relay has them. Without
+   * `allowIncomplete`, each of them `isGone`.
    */
-  readonly missing: readonly FileReference[]
+  readonly missing: readonly MissingFile[]
 }
 
 /** Something that still depends on a relay. */
@@ -113,9 +124,10 @@ export interface GroupFiles extends Pick<
    */
   freeUnneeded(): Promise<void>
   /**
-   * Like `peer.export()`, with all needed files. It downloads those that this device lacks.
+   * Like `peer.export()`, with the files of the entries and of their history. It downloads those
+   * that this device lacks. If the page cannot decrypt a history, it takes all files of the relay.
    *
-   * @throws StoreError `ERR_BACKUP_INCOMPLETE` if a file cannot be had, unless `allowIncomplete` is set
+   * @throws StoreError `ERR_BACKUP_INCOMPLETE` if a file cannot be had, unless it `isGone` or `allowIncomplete` is set
    * @example const { backup } = await groups.files.of(peer).export()
    */
   export(options?: ExportOptions): Promise<GroupBackup>

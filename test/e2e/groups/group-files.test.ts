@@ -3,6 +3,7 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join as joinPath } from 'node:path'
 import { chromium, type Page } from 'playwright'
 import { afterAll, expect, onTestFinished, test } from 'vitest'
+import type { FileReference } from '../../../src/entry/groups-files.ts'
 import type { Group } from '../../../src/entry/groups.ts'
 import { inviteLink, readOnlyInvite, type Invite } from '../../../src/entry/nodejs.ts'
 import { startRelay } from '../../../src/entry/relay.ts'
@@ -620,26 +621,104 @@ test('a backup has the photos that its maker has never seen, and restores them a
   const relay = await newRelay()
   const { ada, invite } = await founder(relay.url)
   await send(ada, 'tea')
-  const saved = await (
-    await device(invite)
-  ).evaluate(async () => {
-    await using peer = await filesTab.synced()
-    const { backup, missing } = await filesTab.groups.files.of(peer).export()
-    return { bytes: new Uint8Array(await backup.arrayBuffer()), missing }
-  })
+  const saved = await save(await device(invite))
   expect(saved.missing).toEqual([])
   await relay.loseDisk()
   const phone = await device(invite)
-  const restore = (bytes: Uint8Array) =>
-    phone.evaluate(async given => {
-      await using peer = await filesTab.opened()
-      await filesTab.groups.files.of(peer).import(new Blob([given as BlobPart]), { stale: 'merge' })
-    }, bytes)
-  await expect(restore(saved.bytes.subarray(0, 20_000))).rejects.toThrow('cut short')
-  await expect(restore(saved.bytes.slice().fill(0, 100, 200))).rejects.toThrow('damaged')
-  await restore(saved.bytes)
+  await expect(restore(phone, saved.bytes.subarray(0, 20_000))).rejects.toThrow('cut short')
+  await expect(restore(phone, saved.bytes.slice().fill(0, 100, 200))).rejects.toThrow('damaged')
+  await restore(phone, saved.bytes)
   expect(await sync(phone)).toEqual([])
   expect(await lookAt(await device(invite), 'tea')).toEqual(['whole'])
+})
+
+const save = (page: Page, allowIncomplete = false) =>
+  page.evaluate(given => filesTab.save(given), allowIncomplete)
+const restore = (page: Page, bytes: Uint8Array) =>
+  page.evaluate(given => filesTab.restore(given), bytes)
+const lookAtFiles = (page: Page, files: Record<string, FileReference>) =>
+  page.evaluate(given => filesTab.lookAtFiles(given), files)
+
+/** Only the history refers to these photos: one is in the bin, and an edit has removed the other. */
+async function pastPhotos(page: Page) {
+  const photos = { tea: await send(page, 'tea'), cake: await send(page, 'cake') }
+  await remove(page, 'cake')
+  await page.evaluate(async () => {
+    await using peer = await filesTab.synced()
+    await filesTab.photosOf(peer).put('tea', null)
+    await filesTab.untilSent(peer)
+  })
+  return photos
+}
+
+test.for([
+  { writer: '?hasHistory', saver: '?hasHistory' },
+  { writer: '?hasHistory&key=old', saver: '?hasHistory&key=old' },
+  // This page cannot decrypt the records.
+  { writer: '?hasHistory&key=old', saver: '?key=old' }
+])('a backup has the photos of the history, also after a new link (%o)', async queries => {
+  const relay = await newRelay()
+  const { ada } = await founder(relay.url, queries.writer)
+  const photos = await pastPhotos(ada)
+  const { id } = await groupOf(ada)
+  const { invite } = await ada.evaluate(given => filesTab.groups.replaceLink(given), id)
+  const { bytes, missing } = await save(await device(invite, queries.saver))
+  expect(missing).toEqual([])
+  await relay.loseDisk()
+  const phone = await device(invite, queries.saver)
+  await restore(phone, bytes)
+  expect(await sync(phone)).toEqual([])
+  expect(await lookAtFiles(await device(invite), photos)).toEqual(['whole', 'whole'])
+})
+
+test("the history's photos follow a move to another relay, and are put back at an emptied one", async () => {
+  const [old, next] = [await newRelay(), await newRelay()]
+  const { ada, invite } = await founder(old.url, '?hasHistory')
+  const photos = await pastPhotos(ada)
+  const ben = await device(invite, `?hasHistory&relay=${old.url}`)
+  expect(await sync(ben)).toEqual([])
+  await ben.goto(`${site.url}?hasHistory&relay=${next.url}`)
+  expect(await missingWithout(ben, old.url)).toEqual([])
+  await sweep(ada)
+  await old.loseDisk()
+  await sweep(ada)
+  await expectUnmarked(old.url, invite, photos.tea, photos.cake)
+  await old.stop()
+  expect((await save(ben)).missing).toEqual([])
+})
+
+test('a backup names the photos of the history that it lacks, and fails only if it cannot ask for them', async () => {
+  const relay = await newRelay()
+  const { ada, invite } = await founder(relay.url, '?hasHistory')
+  const paths = Object.values(await pastPhotos(ada)).map(({ path }) => path)
+  const ben = await device(invite, '?hasHistory')
+  await sweep(ben)
+  await relay.stop()
+  expect((await save(ada)).missing).toEqual([])
+  await expect(save(ben)).rejects.toThrow('No backup was made')
+  expect(new Set((await save(ben, true)).missing)).toEqual(new Set(paths.map(path => ({ path }))))
+  await relay.loseDisk()
+  await sweep(ben)
+  const gone = paths.map(path => ({ path, isGone: true }))
+  expect(new Set((await save(ben)).missing)).toEqual(new Set(gone))
+})
+
+test.for(['', '&key=old'])('an erased past frees its photos at once (%s)', async query => {
+  const relay = await newRelay()
+  const { ada, invite } = await founder(relay.url, `?hasHistory${query}`)
+  const [tea, cake] = [await send(ada, 'tea'), await send(ada, 'cake')]
+  await sweep(ada)
+  await remove(ada, 'cake')
+  await sweep(ada)
+  await expectUnmarked(relay.url, invite, tea, cake)
+  await ada.evaluate(async () => {
+    await using peer = await filesTab.synced()
+    await filesTab.groups.history.keep(filesTab.photosOf(peer)).history.emptyBin()
+  })
+  await ada.reload()
+  await sweep(ada)
+  await expectUnmarked(relay.url, invite, tea)
+  expect(Buffer.from((await save(ada)).bytes).includes(nameOfPath(cake.path))).toBe(false)
 })
 
 test(

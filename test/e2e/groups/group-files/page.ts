@@ -128,7 +128,28 @@ async function remove(name: string): Promise<void> {
   await untilSent(peer)
 }
 
+async function lookAtFiles(files: Record<string, FileReference>): Promise<readonly string[]> {
+  await using peer = await synced()
+  return await Promise.all(Object.entries(files).map(([name, file]) => look(peer, name, file)))
+}
+
+/** Saves a backup, once the mailbox has been read or has failed. */
+async function save(allowIncomplete: boolean) {
+  await using peer = await opened()
+  await until(peer.group(), ({ mailbox }) => mailbox === 'synced' || mailbox === 'away', never)
+  const { backup, missing } = await groups.files.of(peer).export({ allowIncomplete })
+  return { bytes: new Uint8Array(await backup.arrayBuffer()), missing }
+}
+
+async function restore(bytes: Uint8Array): Promise<void> {
+  await using peer = await opened()
+  await groups.files.of(peer).import(new Blob([bytes as BlobPart]), { stale: 'merge' })
+}
+
 const tab = {
+  save,
+  restore,
+  lookAtFiles,
   searches: () => searches,
   entriesRead: () => entriesRead,
   missingWithout,
