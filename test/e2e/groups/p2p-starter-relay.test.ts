@@ -1,4 +1,5 @@
 /** The author of the app of `dynamesh create --p2p` changes its relay, as the app's README says. */
+import { randomBytes } from 'node:crypto'
 import { cpSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
 import { chromium } from 'playwright'
@@ -10,6 +11,7 @@ import { tool } from '../../setup/installed.ts'
 import { launchOptions } from '../../setup/launch.ts'
 import { linkPackages } from '../../setup/linked-app.ts'
 import { ListUser, phone } from '../../setup/groups/p2p-story.ts'
+import { starterFor } from '../../setup/groups/served-starter.ts'
 import { temporaryFolder } from '../../setup/peers.ts'
 import { projectFolder } from '../../setup/project.ts'
 import { until } from '../../setup/until.ts'
@@ -20,6 +22,25 @@ async function newRelay(files: boolean) {
   onTestFinished(() => relay.stop())
   return relay
 }
+
+test('a full list says to empty the bin, and then syncs again', async () => {
+  const mailboxes = { storage: await temporaryFolder(), limits: { mailboxBytesMax: 16_384 } }
+  const relay = await startRelay({ port: 0, host: '127.0.0.1', mailboxes })
+  onTestFinished(() => relay.stop())
+  await using starter = await starterFor(relay.url)
+  await using browser = await chromium.launch(launchOptions())
+  const ada = new ListUser(await browser.newPage(phone))
+  await ada.page.goto(starter.url)
+  await ada.createList('Flat', 'Pizza')
+  const titles = Array.from({ length: 12 }, () => randomBytes(100).toString('hex'))
+  for (const title of titles) await ada.enter('Add an item', title)
+  await ada.sees('empty the bin')
+  for (const title of titles) await ada.press(`Edit ${title}`, 'Delete item')
+  await ada.press('Recent changes', 'Bin', 'Empty bin', 'Erase for everybody')
+  await ada.sees('The bin is empty')
+  await ada.press('Close')
+  await ada.sees('Up to date')
+}, 600_000)
 
 test('the console says whether the old relay may go, and no photo goes with it', async () => {
   const app = await temporaryFolder()

@@ -130,6 +130,62 @@ test('friends search a list, see who has changed an item, and restore one with i
   expect(await attached.getByRole('button').count()).toBe(1)
 }, 600_000)
 
+test("a member erases an item's history and empties the bin, by keyboard on a narrow screen", async () => {
+  const ada = await newUser()
+  await ada.createList('Flat', 'PIN 4711', 'Soap', 'Tea')
+  await ada.press('Edit PIN 4711')
+  await ada.enter('Title', 'Door')
+  await ada.press('Edit Soap', 'Delete item', 'Edit Tea', 'Delete item')
+  await ada.press('Recent changes', 'Undo: deleted “Tea”')
+  await ada.sees('You restored “Tea” from the bin')
+  await ada.press('Undo: restored “Tea” from the bin')
+  await expect.poll(() => ada.page.getByText('deleted “Tea”').count()).toBe(2)
+  await expect
+    .poll(() => ada.page.getByRole('button', { name: 'Undo: deleted “Tea”' }).count())
+    .toBe(1)
+  await ada.press('Close', 'Share')
+  const viewer = await newUser(await ada.link('Can view'))
+  await viewer.press('Recent changes', 'Bin')
+  await viewer.sees('deleted “Soap”')
+  expect(await viewer.page.getByRole('button', { name: 'Empty bin' }).count()).toBe(0)
+
+  const { page } = ada
+  await page.setViewportSize({ width: 320, height: 568 })
+  const focused = page.locator('dialog :focus')
+  const type = async (...keys: readonly string[]) => {
+    for (const key of keys) await page.keyboard.press(key)
+  }
+  const erase = async (name: string, result: string) => {
+    const button = page.getByRole('button', { name, exact: true })
+    const question = page.getByRole('dialog', { name: `${name}?` })
+    await button.press('Enter')
+    await question.getByText('for everybody. There is no undo.').waitFor()
+    const isTooWide = (dialog: Element) => dialog.scrollWidth > 320
+    for (const each of await page.locator('dialog').all())
+      expect(await each.evaluate(isTooWide)).toBe(false)
+    // A second Enter only closes the question, as Escape does.
+    for (const key of ['Enter', 'Escape']) {
+      await type(key)
+      await page.locator(`dialog[aria-label="${name}?"]`).waitFor({ state: 'detached' })
+      expect(await focused.textContent()).toBe(name)
+      await type('Enter')
+      await question.waitFor()
+    }
+    await type('Tab', 'Enter')
+    await ada.sees(result)
+    await button.waitFor({ state: 'detached' })
+    await focused.waitFor()
+  }
+  await ada.press('Close', 'Edit Door', 'History')
+  await erase('Erase history', 'This item has no history')
+  await ada.press('Close', 'Close', 'Recent changes', 'Bin')
+  await erase('Empty bin', 'The bin is empty')
+  await viewer.sees('The bin is empty')
+  await viewer.press('Changes')
+  await viewer.sees('Nothing has changed')
+  await viewer.lists('Door')
+}, 600_000)
+
 test('two concurrent renames are both on both screens, until one person chooses', async () => {
   const ada = await newUser()
   await ada.press('You and your devices')
@@ -415,6 +471,8 @@ test('a removed member can edit no more, and her unsent edit arrives only by an 
   await ada.openEdits(file)
   await ada.press('Accept')
   for (const user of [ada, cy]) await user.lists('Rent', 'Soap', 'Cake')
+  await ada.press('Recent changes')
+  await ada.sees('You accepted an edit that added “Soap”')
 }, 600_000)
 
 test('a member who goes on without the owner cuts nobody off', async () => {

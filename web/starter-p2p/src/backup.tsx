@@ -22,8 +22,13 @@ export function SaveBackup({ group, peer }: { group: Group; peer: Peer }) {
     if (group.isWaiting)
       throw new Error('No backup was saved, because the list has not arrived yet. Try again later.')
     const { backup, missing } = await groups.files.of(peer).export({ allowIncomplete: true })
-    setPartial(missing.length > 0 ? backup : undefined)
-    if (missing.length === 0) download(backup, `${name}.backup`)
+    // No later try would get a photo of the history that the relay has lost.
+    const mayGetMore = missing.some(({ isGone }) => !isGone)
+    setPartial(mayGetMore ? backup : undefined)
+    if (mayGetMore) return
+    download(backup, `${name}.backup`)
+    if (missing.length > 0)
+      showMessage('The backup lacks some deleted photos that the relay does not have.')
   }
   return (
     <>

@@ -87,7 +87,7 @@ function Banner({
   peer: Peer | undefined
   onName: () => void
 }) {
-  const isErased = useGroup(peer).mailbox === 'erased'
+  const { mailbox } = useGroup(peer)
   const hasCompany = (usePeople(groups, peer)?.members.length ?? 0) > 1
   const needsName = useOwnName(groups) === '' && hasCompany && !group.isReadOnly
   if (group.isRemoved)
@@ -97,11 +97,18 @@ function Banner({
         to invite you, or open your link from “Link a device” if this device is new.
       </p>
     )
-  if (isErased)
+  if (mailbox === 'erased')
     return (
       <p className='banner'>
         Somebody has replaced the link to this list. Ask for the new one.
         {!group.isReadOnly && ' Your edits will move along.'}
+      </p>
+    )
+  if (mailbox === 'full' && canEdit(group))
+    return (
+      <p className='banner'>
+        The relay has no room for more edits. Delete items, and then empty the bin in “Recent
+        changes”.
       </p>
     )
   return (
