@@ -106,10 +106,12 @@ export function albumShortage(
   const { unmarked } = totalsOf(record)
   const incomingNames = [...record.uploads.keys(), name]
   if (unmarked.files + incomingNames.length > neededFilesMax)
-    return full(`A group can have ${neededFilesMax} files at the relay. Delete some.`)
+    return full(
+      `A group can have ${neededFilesMax} files at the relay. Delete some, and empty the bin if the app has one.`
+    )
   if (unmarked.bytes + sumOf(incomingNames) > limits.albumBytesMax)
     return full(
-      `The group's files have filled their ${sizeText(limits.albumBytesMax)} at the relay. Delete some, or ask its operator to raise albumBytesMax.`
+      `The group's files have filled their ${sizeText(limits.albumBytesMax)} at the relay. Delete some, and empty the bin if the app has one. Or ask its operator to raise albumBytesMax.`
     )
   const free = freeQuotaWithMarked(limits, record)
   if (free.files > 0 && free.bytes >= countedBytesOf(name)) return undefined

@@ -106,13 +106,16 @@ export function checkQuotas(
   return verdictFor(keepsPayer ? before.payer : after.payer)
 }
 
+/** A history keeps a deleted entry in its bin, so a delete alone may free nothing. */
+const makeRoom = 'To make room, delete entries, and empty the bin if the app has one.'
+
 function countShortage(
   limits: MailboxLimits,
   others: OtherMailboxes,
   { before, after }: UsageChange
 ): Shortage | undefined {
   if (after.segments > mailboxSegmentsMax) {
-    const message = `A mailbox has at most ${mailboxSegmentsMax} segments. Delete some data.`
+    const message = `A mailbox has at most ${mailboxSegmentsMax} segments. ${makeRoom}`
     return { reason: 'segments', freeBytes: 0, message }
   }
   if (after.payer !== before.payer && others(after.payer).mailboxes >= limits.addressMailboxesMax)
@@ -150,7 +153,8 @@ function byteShortage(
 }
 
 function describe(limits: MailboxLimits, quota: Quota, freeBytes: number): Shortage {
-  const message = `The relay is at its limit of ${limits[quota]} ${units[quota]}. Its operator can raise ${quota}.`
+  const remedy = `Its operator can raise ${quota}.${quota === 'mailboxBytesMax' ? ` ${makeRoom}` : ''}`
+  const message = `The relay is at its limit of ${limits[quota]} ${units[quota]}. ${remedy}`
   return { reason: quota, freeBytes, message }
 }
 
