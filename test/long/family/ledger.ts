@@ -23,8 +23,10 @@ interface Written extends Acknowledged {
    */
   exclusion: 'waiting' | 'set aside' | undefined
   isDiscarded: boolean
-  /** False once the author's storage has gone. An edit that an owner accepts comes without a record. */
+  /** False once the author's storage has gone. An edit that an owner accepts comes without the author's record. */
   isRecordOwed: boolean
+  /** The people who have accepted the edit, and sign its record as owners. */
+  readonly acceptors: Set<string>
   /** Who has the bytes of a photo. */
   readonly photoHolders: Set<Holder>
   /** The fate of a photo's first upload. No page says when it has uploaded a lost photo again. */
@@ -69,6 +71,7 @@ export class Ledger {
       exclusion: role === undefined ? 'waiting' : role === 'viewer' ? 'set aside' : undefined,
       isDiscarded: false,
       isRecordOwed: edit.hasRecord && role !== 'viewer',
+      acceptors: new Set(),
       photoHolders: new Set(holders),
       upload: 'pending'
     })
@@ -138,6 +141,7 @@ export class Ledger {
     for (const edit of this.#editsAmong(author, edits)) {
       edit.exclusion = undefined
       edit.sender = owner
+      edit.acceptors.add(personOf(owner))
       edit.holders.add(owner)
       edit.photoHolders.add(owner)
     }
@@ -236,9 +240,15 @@ export class Ledger {
    * while its author's device has it for the group.
    */
   historyProblems({ lines, confirmedIds, unconfirmedIds }: HistoryView): readonly string[] {
-    const isLineOf = (edit: Written, { id, isDelete, name }: HistoryView['lines'][number]) =>
-      edit.id === id && isDelete === (edit.kind === 'delete') && name === personOf(edit.author)
-    const recorded = this.#edits.filter(({ hasRecord }) => hasRecord)
+    const isLineOf = (edit: Written, line: HistoryView['lines'][number]) =>
+      edit.id === line.id &&
+      line.isDelete === (edit.kind === 'delete') &&
+      (line.isAccepted
+        ? edit.acceptors.has(line.name ?? '')
+        : edit.hasRecord && line.name === personOf(edit.author))
+    const recorded = this.#edits.filter(
+      ({ hasRecord, acceptors }) => hasRecord || acceptors.size > 0
+    )
     const owed = recorded.filter(
       ({ author, isRecordOwed, exclusion }) =>
         isRecordOwed && !exclusion && this.people.mayWrite(author)

@@ -32,7 +32,10 @@ export interface Acknowledged extends Edit {
 
 /** What a tab shows of the collections that keep a history. */
 export interface HistoryView {
-  readonly lines: readonly (Unsent & { readonly name: string | undefined })[]
+  readonly lines: readonly (Unsent & {
+    readonly name: string | undefined
+    readonly isAccepted: boolean
+  })[]
   readonly confirmedIds: readonly string[]
   readonly unconfirmedIds: readonly string[]
 }
@@ -543,9 +546,11 @@ const calls = {
       for (const collection of [recipe, secrets]) {
         if (collection === undefined) continue
         const { history: past } = collection as CollectionWithHistory<unknown>
-        for (const { entry: id, type, user } of await past.lines({ limit: 1000 })) {
+        for (const { entry: id, type, user, isAccepted = false } of await past.lines({
+          limit: 1000
+        })) {
           const name = members.snapshot()?.personOf(user)?.name
-          lines.push({ id, isDelete: type === 'deleted', name })
+          lines.push({ id, isDelete: type === 'deleted', name, isAccepted })
         }
         for (const { id } of (await collection.entries()).entries) {
           if ((await past.unconfirmed(id)).length === 0) confirmedIds.push(id)
