@@ -80,7 +80,8 @@ export async function backupContent(
         }
     return mayExist ? { path } : { path, isGone: true }
   }
-  for (const name of new Set([...names, ...inDoubt]).difference(listed.files)) {
+  for (const name of new Set([...names, ...inDoubt])) {
+    if (listed.files.has(name)) continue
     const result = await obtain(name)
     if (result instanceof Blob) files.set(name, result)
     else missing.push(result)
