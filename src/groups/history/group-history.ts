@@ -56,6 +56,8 @@ export class GroupHistory implements GroupHistoryCalls {
   readonly #peers = new WeakMap<Peer, PeerHistory>()
   /** The original collection behind each wrapper, so that `keep(keep(items))` records once. */
   readonly #plainOf = new WeakMap<object, object>()
+  /** The peers that have not stopped, each with the origin of its group. */
+  readonly #running = new Map<Peer, string>()
 
   /** The platform calls this for each peer of a group, before the app gets that peer. */
   started(peer: Peer, dependencies: WriterDependencies): void {
@@ -75,10 +77,24 @@ export class GroupHistory implements GroupHistoryCalls {
     const flush = (): Promise<unknown> =>
       Promise.all(Array.from(recorders.values(), recorder => recorder.flush()))
     this.#peers.set(peer, { reader, recorderOf, flush })
-    peerHistories.set(peer, { openers: openersOf(peer), flush })
+    this.#running.set(peer, dependencies.signing.origin)
+    peerHistories.set(peer, { openers: openersOf(peer), flush: () => this.#flushGroup(peer) })
     peer.stopped().subscribe(reason => {
-      if (reason !== undefined) for (const recorder of recorders.values()) recorder.stop()
+      if (reason === undefined) return
+      this.#running.delete(peer)
+      for (const recorder of recorders.values()) recorder.stop()
     })
+  }
+
+  /**
+   * `acceptEdits` writes through a peer of its own, and only the app's peer keeps the lists. So the
+   * group's other peers flush too. Their events are on the disk, so no call waits for them.
+   */
+  #flushGroup(peer: Peer): Promise<void> {
+    const own = this.#running.get(peer)
+    for (const [other, origin] of this.#running)
+      if (other !== peer && origin === own) void this.flush(other)
+    return this.flush(peer)
   }
 
   /** Stores the records of the typing that has not paused yet. It never rejects. */
