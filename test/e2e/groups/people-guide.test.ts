@@ -295,7 +295,7 @@ test("the guide's page says who deleted an entry, restores it, and marks a field
   const ben = await userAt(await ada.page.evaluate<string>('link'))
   await ben.sees('Ada deleted milk')
   await ben.press('Restore Milk')
-  await ada.sees('Ben added milk')
+  await ada.sees('Ben restored milk')
   await ada.page.getByText('Restore Milk').waitFor({ state: 'hidden' })
   await ben.page.evaluate(
     "peer.batch(batch => batch.update(items, 'milk', milk => ({ ...milk, title: 'Beer' })))"
