@@ -377,7 +377,7 @@ export class RunningFiles {
     const { signal } = this.#closed
     const opened = await this.#open()
     // The last changes may not have their records yet.
-    await peerHistories.get(peer)?.flush?.()
+    await peerHistories.get(peer)?.signing?.flush()
     const chunks: Blob[] = []
     for await (const chunk of peer.export(options)) chunks.push(new Blob([chunk]))
     const sources = { ...this.#albums(), peer, needed, signal }

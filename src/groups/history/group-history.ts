@@ -56,6 +56,8 @@ export class GroupHistory implements GroupHistoryCalls {
   readonly #peers = new WeakMap<Peer, PeerHistory>()
   /** The original collection behind each wrapper, so that `keep(keep(items))` records once. */
   readonly #plainOf = new WeakMap<object, object>()
+  /** The names of the collections that this page has kept, with any peer. */
+  readonly #keptNames = new Set<string>()
   /** The peers that have not stopped, each with the origin of its group. */
   readonly #running = new Map<Peer, string>()
 
@@ -78,7 +80,10 @@ export class GroupHistory implements GroupHistoryCalls {
       Promise.all(Array.from(recorders.values(), recorder => recorder.flush()))
     this.#peers.set(peer, { reader, recorderOf, flush })
     this.#running.set(peer, dependencies.signing.origin)
-    peerHistories.set(peer, { openers: openersOf(peer), flush: () => this.#flushGroup(peer) })
+    peerHistories.set(peer, {
+      openers: openersOf(peer),
+      signing: { keptNames: this.#keptNames, flush: () => this.#flushGroup(peer) }
+    })
     peer.stopped().subscribe(reason => {
       if (reason === undefined) return
       this.#running.delete(peer)
@@ -116,7 +121,10 @@ export class GroupHistory implements GroupHistoryCalls {
     reader.finish()
     const plain = (this.#plainOf.get(collection) ?? collection) as DataTypeCollection<unknown>
     const list = new RecordedList(plain, keepMs)
-    shareDecryption(list)
+    const collectionName = list.name.replace(/:.*/s, '')
+    this.#keptNames.add(collectionName)
+    // The garbage collection of files must decrypt the records, to keep the photos that only they name.
+    openersOf(list.peer).set(collectionName, list.openRecord)
     this.#peers.get(list.peer)?.recorderOf(list)
     const recorder = (): Recorder => this.#historyOf(list).recorderOf(list)
     const tagOf = (cause?: Omit<WriteCause, 'at'>): string => {
@@ -242,14 +250,6 @@ function openersOf(peer: Peer): Map<string, OpenRecord> {
   const known = peerHistories.get(peer) ?? { openers: new Map<string, OpenRecord>() }
   peerHistories.set(peer, known)
   return known.openers
-}
-
-/**
- * Lets the garbage collection of files decrypt this collection's records, so that it keeps the
- * photos which only a record still refers to (`../files/stored-references.ts`).
- */
-function shareDecryption(list: RecordedList): void {
-  openersOf(list.peer).set(list.name.replace(/:.*/s, ''), list.openRecord)
 }
 
 function checkedQuery(

@@ -39,8 +39,13 @@ export type OpenRecord = (
 export interface SharedHistory {
   /** How to decrypt the records of each collection whose history this page keeps, by its name. */
   readonly openers: Map<string, OpenRecord>
-  /** Makes the records of all tagged writes so far. It is absent if the peer cannot sign. */
-  readonly flush?: () => Promise<unknown>
+  /** It is absent for a peer that signs nothing, such as a copy of a group that is only read. */
+  readonly signing?: {
+    /** The collections that the page keeps a history of. */
+    readonly keptNames: ReadonlySet<string>
+    /** Makes the records of all tagged writes so far. */
+    readonly flush: () => Promise<unknown>
+  }
 }
 
 export const peerHistories: WeakMap<object, SharedHistory> = new WeakMap()

@@ -213,12 +213,12 @@ export async function accept(
  * not have kept that list yet, so stored records count too. The line then follows when it does.
  */
 async function tagFor(peer: Peer, key: Uint8Array): Promise<string | undefined> {
-  const history = peerHistories.get(peer)
+  const history = peerHistories.get(peer)?.signing
   const list = textOf(partsOf(key)?.[0] ?? new Uint8Array())
-  if (history?.flush === undefined || !list) return undefined
+  if (history === undefined || !list) return undefined
   const hasRecords = async (format: 1 | 2): Promise<boolean> =>
     (await peer.range(recordListOf(list, 'time', format), { limit: 1, r: 1 })).entries.length > 0
-  const isKept = history.openers.has(list.replace(/:.*/s, ''))
+  const isKept = history.keptNames.has(list.replace(/:.*/s, ''))
   if (!isKept && !(await hasRecords(2)) && !(await hasRecords(1))) return undefined
   const at = Math.floor(PublicPeer.internalsOf(peer).editor.nowMs)
   return JSON.stringify({ at, isAccepted: true } satisfies WriteCause)

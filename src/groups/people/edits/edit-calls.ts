@@ -72,7 +72,7 @@ export function editCalls(host: PeopleHost, attachments?: Attachments): EditCall
         // write. So `accept` ignores the dots that belong to members.
         const isMemberDot = await memberDotTest(host, peer, await groupWithId(host, id))
         for (const edit of chosen) await accept(peer, edit, isMemberDot)
-        await peerHistories.get(peer)?.flush?.()
+        await peerHistories.get(peer)?.signing?.flush()
         // This waits for the accepted edits to reach the mailbox. They are stored on this device,
         // so the call succeeds even if they do not get there in time.
         await hasUploaded(host, peer)

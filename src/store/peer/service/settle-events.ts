@@ -11,14 +11,21 @@ import type { StoredRecord } from '../../../dynamo/core/versions/record.ts'
 import type { CompanionWrite, PutCapture } from '../../../dynamo/core/write-check.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { intactRows } from '../../engine/disk/intact-rows.ts'
-import { mustBeWritable } from '../../engine/driver/run.ts'
+import { mustBeWritable, type Run } from '../../engine/driver/run.ts'
 import { checkRequestOptions } from '../../engine/input/options.ts'
 import { KeyedMutex } from '../../support/mutex.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 import { atMost } from '../../support/wait.ts'
 import { eventRow, eventsPrefix } from '../../sync/outbox/change-events.ts'
 import { siblingInfos } from '../../sync/requests/read-results.ts'
-import type { Lifecycle } from './lifecycle.ts'
+import type { Outbox } from '../../sync/outbox/outbox.ts'
+import type { Requests } from '../../sync/requests/requests.ts'
+
+interface RunningPeer {
+  readonly run: Run
+  readonly outbox: Outbox
+  readonly requests: Requests
+}
 
 export interface ChangeEvent {
   readonly id: string
@@ -41,11 +48,11 @@ export type NewItem = Pick<CompanionWrite, 'key' | 'value' | 'expiresAtMs'>
 
 /** A tab turns one page into records within one task, which must stay short. */
 const pageMax = { events: 128, bytes: 2 ** 20 } as const
-const settling = new KeyedMutex<Lifecycle>()
+const settling = new KeyedMutex<RunningPeer>()
 
 /** Reads the events after the one with the id `after`, oldest first. */
 export async function readEvents(
-  peer: Lifecycle,
+  peer: RunningPeer,
   list: Uint8Array,
   after: string | undefined
 ): Promise<EventPage> {
@@ -80,7 +87,7 @@ export async function readEvents(
 
 /** Resolves to false, and writes nothing, if another tab has settled one of the events first. */
 export function settleEvents(
-  peer: Lifecycle,
+  peer: RunningPeer,
   list: Uint8Array,
   ids: readonly string[],
   [first, ...others]: readonly NewItem[]
