@@ -5,8 +5,11 @@
  * The history writes those lists. The garbage collection of files searches them, because a record
  * may refer to the photo of a deleted entry, which must then be kept. The history and the garbage
  * collection both get the names from this small file, so that a page with files need not load the
- * code of the history.
+ * code of the history. So does a mailbox, which keeps records apart (`../mailbox/README.md`).
  */
+import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
+
+const listStart = 'dynamesh.history.'
 
 /**
  * A record is stored by its `'entry'`, with each further `'part'` of a large one. The manifests that
@@ -20,12 +23,22 @@ export type RecordOrder = 'entry' | 'part' | 'time' | 'bin'
  * marks it as the library's own, so its items do not count among a user's unsent edits.
  */
 export function recordListOf(list: string, order: RecordOrder, format: 1 | 2 = 2): string {
-  return `dynamesh.history.${format}.${order}.${list}`
+  return `${listStart}${format}.${order}.${list}`
 }
 
 /** The name of the collection whose records a list has, or `undefined` for any other list. */
 export function recordedCollectionOf(recordList: string): string | undefined {
   return /^dynamesh\.history\.\d+\.[a-z]+\.([^:]+)/.exec(recordList)?.[1]
+}
+
+export function isHistoryList(list: Uint8Array | undefined): boolean {
+  for (let at = 0; at < listStart.length; at++)
+    if (list?.[at] !== listStart.charCodeAt(at)) return false
+  return true
+}
+
+export function isHistoryKey(key: Uint8Array | undefined): boolean {
+  return key !== undefined && isHistoryList(partsOf(key)?.[0])
 }
 
 /** Decrypts a stored record, or returns `undefined` if it does not open. */

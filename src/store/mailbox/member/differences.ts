@@ -22,6 +22,7 @@ import { segmentBytesTarget } from './compaction.ts'
 import type { Contents } from './contents.ts'
 import { conflictError, type Exchange } from './exchange.ts'
 import type { EntryRef } from './local-entries.ts'
+import { erasesRecord } from './purge.ts'
 import { inUploadOrder, putsHeldFromMs, type PendingEntry } from './upload-order.ts'
 
 /**
@@ -43,7 +44,8 @@ export class Differences {
     recent: new Map<string, PendingEntry>(),
     small: new Map<string, PendingEntry>(),
     large: new Map<string, PendingEntry>(),
-    deletes: new Map<string, PendingEntry>()
+    deletes: new Map<string, PendingEntry>(),
+    erasures: new Map<string, PendingEntry>()
   }
   /** The first pending entries of the last refresh, which their upload need not read again. */
   readonly #cached = new Map<string, Entry>()
@@ -172,14 +174,16 @@ export class Differences {
     if (entry === undefined) return this.#recoverLost(place, contents)
     const bytes = entry.encoded.length
     const isDelete = isDeleted(entry.record)
+    const isErasure = erasesRecord(entry)
     const queue = isDelete ? 'deletes' : queueOfValue(bytes, isRecent)
     const writtenAtMs = wallTimeMs(Math.max(0, ...entry.record.siblings.map(each => each.wallTime)))
     const replacedBytes = contents.live.get(place)?.bytes
-    this.#pending[queue].set(place, {
+    this.#pending[isErasure ? 'erasures' : queue].set(place, {
       place,
       key: entry.key,
       bytes,
       isDelete,
+      isErasure,
       writtenAtMs,
       replacedBytes
     })

@@ -9,12 +9,14 @@
  * - But Ada may also correct an expense by a delete and a later put. With the put alone, Ben would
  *   have the expense twice. So a delete waits for a large value only if the two can be one move.
  *   If it does wait, so do all puts that were made after it.
+ * - Erasures go last, since they also remove the garbage that all others leave (`purge.ts`).
  */
 import type { EntryRef } from './local-entries.ts'
 
 export interface PendingEntry extends EntryRef {
   readonly bytes: number
   readonly isDelete: boolean
+  readonly isErasure: boolean
   /** The wall time of the entry's latest write. */
   readonly writtenAtMs: number
   /** The size of this key's entry in the mailbox, if it has one. */
@@ -22,7 +24,7 @@ export interface PendingEntry extends EntryRef {
 }
 
 export type PendingQueues = Record<
-  'recent' | 'small' | 'large' | 'deletes',
+  'recent' | 'small' | 'large' | 'deletes' | 'erasures',
   ReadonlyMap<string, PendingEntry>
 >
 
@@ -43,6 +45,7 @@ export function* inUploadOrder(queues: PendingQueues): Generator<PendingEntry> {
   yield* large
   yield* small.filter(isHeld)
   yield* deletes.filter(entry => !goesEarly(entry))
+  yield* queues.erasures.values()
 }
 
 /**

@@ -30,6 +30,8 @@ import type { Exchange } from './exchange.ts'
 import type { EntryRef } from './local-entries.ts'
 import type { ListedEntry } from './manifest.ts'
 import { Preemption } from './preemption.ts'
+import { inRewriteOrder, segmentsToPurge } from './purge.ts'
+import type { PendingEntry } from './upload-order.ts'
 import { canMarkWhole } from './wholeness.ts'
 
 export class Upload {
@@ -60,13 +62,14 @@ export class Upload {
    * after every append, and if each call sent only that edit, the backlog would never be sent.
    */
   async sendPending(): Promise<Refusal | undefined> {
-    const { known, client } = this.#exchange
+    const { known } = this.#exchange
     for (let batches = 1; this.#differences.pendingCount > 0; batches++) {
       await known.save()
       const batch = this.#nextBatch()
-      const compacted = client.hasTurn ? await this.#piggybackedEntries() : []
-      const refusal = await this.#append([...batch, ...compacted], { usesReserve: false })
-      if (refusal !== undefined && !(await this.#freeSpace(batch, refusal))) return refusal
+      // A dirty entry would hold the erasures back (`#append`), and a purge would be in vain.
+      if (batch[0]?.isErasure === true && this.#differences.hasDirty) return undefined
+      const refusal = await this.#send(batch)
+      if (refusal !== undefined) return refusal
       if (batches > 1 && this.#differences.hasDirty) return undefined
     }
     this.#preemption.reset()
@@ -75,12 +78,30 @@ export class Upload {
     return this.#appender.append([], { usesReserve: true, isLast: true })
   }
 
+  /** Appends the batch, or makes a step towards that. */
+  async #send(batch: readonly PendingEntry[]): Promise<Refusal | undefined> {
+    const purged = batch[0]?.isErasure === true ? await this.#segmentsToPurge() : []
+    if (purged.length > 0) return this.#rewrite(purged)
+    const compacted = this.#exchange.client.hasTurn ? await this.#piggybackedEntries() : []
+    const refusal = await this.#append([...batch, ...compacted], { usesReserve: false })
+    if (refusal === undefined || (await this.#freeSpace(batch, refusal))) return undefined
+    // An erasure is no part of a move, so it need not wait for a value that has no room.
+    const passing = this.#differences.hasDirty ? [] : await this.#segmentsToPurge()
+    return passing.length > 0 ? this.#rewrite(passing) : refusal
+  }
+
+  async #segmentsToPurge(): Promise<readonly string[]> {
+    const { known } = this.#exchange
+    const contents = await known.contents()
+    return segmentsToPurge(known.checkpoint.names, contents, [...this.#differences.pending()])
+  }
+
   /** One step of compaction. True if it has rewritten something, and another step may follow. */
   async compact(): Promise<boolean> {
     if (!this.#mayCompact) return false
     this.#mayCompact = false
     const chosen = await this.#segmentsToCompact()
-    return chosen.length > 0 && this.#rewrite(chosen)
+    return chosen.length > 0 && (await this.#rewrite(chosen)) === undefined
   }
 
   /**
@@ -113,22 +134,23 @@ export class Upload {
   }
 
   /** Small entries share a segment. A large one travels alone, so that its refusal stops no other. */
-  #nextBatch(): readonly EntryRef[] {
+  #nextBatch(): readonly PendingEntry[] {
     const overtaking = this.#overtakingPuts()
     if (overtaking.length > 0) return overtaking
-    const batch: EntryRef[] = []
+    const batch: PendingEntry[] = []
     let bytes = 0
     for (const pending of this.#differences.pending()) {
       bytes += pending.bytes
       const isLarge = pending.bytes > segmentBytesTarget / 2
       if (batch.length > 0 && (isLarge || bytes > segmentBytesTarget)) break
+      if (pending.isErasure && batch[0]?.isErasure === false) break
       batch.push(pending)
     }
     return batch
   }
 
   /** Small edits that have interrupted a large upload go first (`preemption.ts`). */
-  #overtakingPuts(): readonly EntryRef[] {
+  #overtakingPuts(): readonly PendingEntry[] {
     const { overtaking } = this.#preemption
     if (overtaking.size === 0) return []
     const { putsHeldFromMs } = this.#differences
@@ -153,8 +175,9 @@ export class Upload {
   async #freeSpace(batch: readonly EntryRef[], refusal: Refusal): Promise<boolean> {
     const { known } = this.#exchange
     const pending = [...this.#differences.pending()]
-    const garbage = garbageOf(known.checkpoint.names, await known.contents(), pending)
-    const freeableBytes = garbage.reduce(
+    const contents = await known.contents()
+    const { names } = known.checkpoint
+    const freeableBytes = garbageOf(names, contents, pending).reduce(
       (sum, { storedBytes }) => sum + storedBytes,
       refusal.freeBytes
     )
@@ -164,14 +187,13 @@ export class Upload {
     if (compressedBytes > Math.max(freeableBytes, 0)) return false
     // The batch may fit into the reserve. If it does not, one segment is rid of its garbage.
     if ((await this.#append(batch, { usesReserve: true })) === undefined) return true
-    return garbage[0] !== undefined && this.#rewrite([garbage[0].name])
+    const [first] = inRewriteOrder(names, contents, pending)
+    return first !== undefined && (await this.#rewrite([first])) === undefined
   }
 
-  /** Appends the segments' live entries again, so that the relay deletes them. False if refused. */
-  async #rewrite(segments: readonly string[]): Promise<boolean> {
-    const entries = await this.#liveEntriesOf(segments)
-    const refusal = await this.#append(entries, { usesReserve: true })
-    return refusal === undefined
+  /** Appends the segments' live entries again, so that the relay deletes them. */
+  async #rewrite(segments: readonly string[]): Promise<Refusal | undefined> {
+    return this.#append(await this.#liveEntriesOf(segments), { usesReserve: true })
   }
 
   async #liveEntriesOf(segments: readonly string[]): Promise<readonly ListedEntry[]> {
