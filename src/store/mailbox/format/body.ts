@@ -9,11 +9,12 @@
  * header as associated data. Browsers have all of these built in, so a page can read a mailbox
  * without this library's code.
  *
- *     ciphertext = nonce (12) | AES-GCM( length of the body (4) | DEFLATE(body) )
+ *     ciphertext = nonce (12) | AES-GCM( length of the body (4) | DEFLATE(body) | trailer )
+ *     trailer    = nothing, or: history bits | their length (2) | nonce (12)
  *     (the sizes are in bytes)
  */
 import { deflateSync, inflateSync } from 'fflate'
-import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { mailboxSegmentBytesMax } from '../../../dynamo/core/limits.ts'
 import {
   bool,
@@ -39,6 +40,7 @@ import {
 
 export const nonceBytes = 12
 const lengthBytes = 4
+const trailerEndBytes = 2 + nonceBytes
 /** Leaves space for the envelope, and for what DEFLATE adds to random bytes. */
 export const bodyBytesMax: number = mailboxSegmentBytesMax - 64 * 1024
 /**
@@ -84,6 +86,8 @@ export interface Body {
   readonly summary: Summary
   /** Encoded by `entry.ts`. */
   readonly entries: readonly Uint8Array[]
+  /** Says which of the older segments have only a history (`history-segments.ts`). */
+  readonly historyBits?: Uint8Array | undefined
 }
 
 export const summaryCodec = codecOf('the summary of a mailbox', summaryFields)
@@ -102,7 +106,7 @@ export async function sealSegment(
 ): Promise<Uint8Array> {
   const encoded = bodyCodec.encode(body)
   const deflated = deflateSync(encoded, { level: encoded.length > compressedBytesMax ? 0 : 3 })
-  const plain = concatBytes(new Uint8Array(lengthBytes), deflated)
+  const plain = concatBytes(new Uint8Array(lengthBytes), deflated, trailerOf(body, nonce))
   new DataView(plain.buffer, plain.byteOffset).setUint32(0, encoded.length)
   const headerBytes = encodeHeader(header)
   const encrypted = await cipher.encrypt(nonce, headerBytes, plain)
@@ -120,9 +124,25 @@ export async function openBody(
     const length = new DataView(plain.buffer, plain.byteOffset, plain.length).getUint32(0)
     if (length > mailboxSegmentBytesMax) return undefined
     const out = new Uint8Array(length)
-    return bodyCodec.decode(inflateSync(plain.subarray(lengthBytes), { out }))
+    const body = bodyCodec.decode(inflateSync(plain.subarray(lengthBytes), { out }))
+    return body && { ...body, historyBits: historyBitsIn(plain, nonce) }
   } catch {
     // The cipher and fflate report bad input by a plain error.
     return undefined
   }
+}
+
+/**
+ * Release 0.10.0 refuses an unknown field, but ignores what follows the DEFLATE stream. The nonce
+ * marks a trailer, because no value at the end of that stream can imitate it.
+ */
+function trailerOf({ historyBits }: Body, nonce: Uint8Array): Uint8Array {
+  if (historyBits === undefined) return new Uint8Array()
+  return concatBytes(historyBits, Uint8Array.of(historyBits.length >> 8, historyBits.length), nonce)
+}
+
+function historyBitsIn(plain: Uint8Array, nonce: Uint8Array): Uint8Array | undefined {
+  if (!equalBytes(plain.subarray(-nonceBytes), nonce)) return undefined
+  const [high = 0, low = 0] = plain.subarray(-trailerEndBytes)
+  return plain.slice(-trailerEndBytes - ((high << 8) + low), -trailerEndBytes)
 }

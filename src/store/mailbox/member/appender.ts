@@ -18,6 +18,7 @@
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { bodyBytesMax, nonceBytes, sealSegment, type Body, type Summary } from '../format/body.ts'
 import type { Entry } from '../format/entry.ts'
+import { historyBitsOf } from '../format/history-segments.ts'
 import { encodeHeader, signedSegment } from '../../../relay-formats/envelope.ts'
 import { proofNumber } from '../../../relay-formats/frames.ts'
 import {
@@ -29,7 +30,7 @@ import {
 import { Contents } from './contents.ts'
 import { conflictError, type Exchange } from './exchange.ts'
 import { storedBytesOf } from './known-mailbox.ts'
-import { listedEntries } from './manifest.ts'
+import { areAllHistory, listedEntries } from './manifest.ts'
 import { nextSource } from './wholeness.ts'
 
 /**
@@ -127,7 +128,7 @@ export class Appender {
         compression: Math.min(segment.length / plainBytes, 1)
       }
     this.appends += 1
-    const manifest = { entries: listedEntries(name, entries), hasUnmergedDeletes: false }
+    const manifest = { entries: listedEntries(name, entries), hasUnmergedDeletes: false, isHistory: areAllHistory(entries) }
     contents.add(manifest.entries)
     known.setManifest(name, manifest)
     known.advance(listing, summary, contents)
@@ -154,7 +155,7 @@ export class Appender {
     const result = await client.append(name, segment)
     if (result.status === 'conflict') throw conflictError()
     if (result.status === 'full') throw new StoreError('ERR_MAILBOX', result.message)
-    known.setManifest(name, { entries: [], hasUnmergedDeletes: false })
+    known.setManifest(name, { entries: [], hasUnmergedDeletes: false, isHistory: false })
     known.advance(listing, summary, new Contents())
   }
 
@@ -203,7 +204,7 @@ export class Appender {
     readonly name: string
     readonly listing: readonly string[]
   }> {
-    const { cipher, run } = this.#exchange
+    const { cipher, run, known } = this.#exchange
     const gone = new Set(replaced)
     const kept = names.filter(name => !gone.has(name))
     const header = {
@@ -213,7 +214,8 @@ export class Appender {
       replaces: replaced.map(segmentNumberOf),
       usesReserve
     }
-    const segment = await sealSegment(cipher, header, body, run.random.bytes(nonceBytes))
+    const historyBits = historyBitsOf(kept.map(known.isHistory))
+    const segment = await sealSegment(cipher, header, { ...body, historyBits }, run.random.bytes(nonceBytes))
     const name = segmentName(header.number, segment)
     return { segment, name, listing: [...kept, name] }
   }

@@ -12,6 +12,7 @@
  */
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import { segmentBytesOf } from '../../../relay-formats/listing.ts'
+import { isHistoryKey } from '../../support/history-lists.ts'
 import type { Contents, SegmentUsage } from './contents.ts'
 
 /**
@@ -21,6 +22,8 @@ import type { Contents, SegmentUsage } from './contents.ts'
 export const segmentBytesTarget: number = 128 * 1024
 /** More small segments than this are compacted, because each costs a newcomer a request. */
 const smallSegmentsMax = 16
+/** So little history stays in a segment with other entries, so that an edit takes one append. */
+const mixedBytesMax = 4096
 
 /**
  * Returns the names of the segments to rewrite next, if any. The first choice is one large segment
@@ -44,6 +47,21 @@ export function segmentsToCompact(segments: readonly SegmentUsage[]): readonly s
     chosenBytes += liveBytes
   }
   return chosen
+}
+
+/**
+ * Splits what one segment would have, so that a history gets segments of its own
+ * (`../format/history-segments.ts`). `history` is empty if all stays together.
+ */
+export function historyApart<Each extends { readonly key?: Uint8Array | undefined }>(
+  all: readonly Each[],
+  bytesOf: (each: Each) => number
+): { readonly history: readonly Each[]; readonly others: readonly Each[] } {
+  const history = all.filter(({ key }) => isHistoryKey(key))
+  const bytes = history.reduce((sum, each) => sum + bytesOf(each), 0)
+  return bytes <= mixedBytesMax || history.length === all.length
+    ? { history: [], others: all }
+    : { history, others: all.filter(({ key }) => !isHistoryKey(key)) }
 }
 
 /**

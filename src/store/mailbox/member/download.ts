@@ -8,7 +8,8 @@
  * key, which *shadows* it. Otherwise an old value would be on the screen until its successor came.
  * Deletes are merged after all values. Suppose that Ada has moved an item, by a put of one key and
  * a delete of another, and Ben's download is cut short. He then has the item twice for a while, and
- * never loses it.
+ * never loses it. Segments that have only a history come after the others, whose rows a first visit
+ * shows already.
  *
  * The newest segment is the *head*. A merged segment gets a stored *manifest*, the list of its
  * entries (`manifest.ts`), so that a later download can skip that segment.
@@ -20,11 +21,12 @@
 import { isDeleted } from '../../../dynamo/core/versions/record.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import { decodeEntry, type Entry } from '../format/entry.ts'
+import { olderSegments } from '../format/history-segments.ts'
 import { isSignedFor } from '../../../relay-formats/signature.ts'
 import { Contents } from './contents.ts'
 import type { Exchange } from './exchange.ts'
 import type { EntryRef } from './local-entries.ts'
-import { listedEntries } from './manifest.ts'
+import { areAllHistory, listedEntries } from './manifest.ts'
 import { SegmentReader, type Segment, type SegmentSource } from './segment-reader.ts'
 
 /**
@@ -75,11 +77,15 @@ export class Download {
   async run(): Promise<void> {
     const { known, partial, run } = this.#exchange
     await partial.keepOnly(this.#names)
-    const [headName, ...older] = this.#names.toReversed()
+    const [headName, ...newestFirst] = this.#names.toReversed()
     if (headName === undefined) return known.forget()
-    const unmerged = older.filter(name => !known.manifests.has(name))
-    this.#reader.readAhead([headName, ...unmerged])
+    const isUnmerged = (name: string): boolean => !known.manifests.has(name)
+    this.#reader.readAhead([headName, ...newestFirst.filter(isUnmerged)])
     const head = await this.#reader.read(headName)
+    const { history, others } = olderSegments(this.#names, head.historyBits)
+    // A merged segment costs no request, and must shadow what is older.
+    const older = [...history.filter(name => !isUnmerged(name)), ...others, ...history.filter(isUnmerged)]
+    const unmerged = older.filter(isUnmerged)
     // The head's summary says how many keys its writer had. If this device has fewer, and has not
     // had that writer's data before, its replica counts as incomplete until it has caught up.
     if (!head.summary.isErased)
@@ -107,7 +113,7 @@ export class Download {
     const deletes = newEntries.filter(({ record }) => isDeleted(record))
     this.#deletes.set(name, deletes)
     await local.merge(newEntries.filter(({ record }) => !isDeleted(record)))
-    known.setManifest(name, { entries, hasUnmergedDeletes: deletes.length > 0 })
+    known.setManifest(name, { entries, hasUnmergedDeletes: deletes.length > 0, isHistory: areAllHistory(segment.entries) })
     const canSaveLater =
       newEntries.length === 0 && run.clock.monotonicMs() < this.#savedMs + saveEveryMs
     if (canSaveLater) return

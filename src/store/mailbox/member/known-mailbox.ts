@@ -81,6 +81,8 @@ export class KnownMailbox {
     return this.#contents
   }
 
+  readonly isHistory = (name: string): boolean => this.manifests.get(name)?.isHistory === true
+
   /** Call this only once the replica has durably merged what the manifest says. */
   setManifest(name: string, manifest: Manifest): void {
     this.manifests.set(name, manifest)

@@ -61,7 +61,7 @@ export async function loneSegment(
   const reader = new SegmentReader(source, names, encoded => encoded)
   const head = names.at(-1)
   if (head === undefined || segmentBytesOf(head) > headBytesMax) return undefined
-  const { summary } = await reader.read(head)
+  const { summary, historyBits } = await reader.read(head)
   if (summary.isErased) return undefined
   const digest = listingDigest(names)
   // The segment only adds. So the listing that it follows (`previousDigest`) and the listing that
@@ -75,7 +75,8 @@ export async function loneSegment(
   }
   const record = encodeRecord(firstRecordOf(value, environment))
   const entries = [entryCodec.encode({ key, place: undefined, record })]
-  return sealSegment(cipher, header, { summary, entries }, environment.randomBytes(nonceBytes))
+  const body = { summary, entries, historyBits }
+  return sealSegment(cipher, header, body, environment.randomBytes(nonceBytes))
 }
 
 /**

@@ -9,6 +9,7 @@
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { positionBytes } from '../../../dynamo/core/ring/position.ts'
+import { isHistoryKey } from '../../support/history-lists.ts'
 import type { Entry } from '../format/entry.ts'
 
 export interface ListedEntry {
@@ -28,8 +29,11 @@ export interface Manifest {
    * download is cut short, he then has the item twice instead of not at all.
    */
   readonly hasUnmergedDeletes: boolean
+  /** True for a history segment (`../format/history-segments.ts`). */
+  readonly isHistory: boolean
 }
 
+const flags = { hasUnmergedDeletes: 1, isHistory: 2 } as const
 const sizeOffset = positionBytes + 8
 const entryBytes = sizeOffset + 4
 
@@ -42,11 +46,15 @@ export function listedEntries(segment: string, entries: readonly Entry[]): reado
   }))
 }
 
-/** One byte for the flag, and then `place (16) | hash (8) | size (4)` for each entry. */
-export function encodeManifest({ entries, hasUnmergedDeletes }: Manifest): Uint8Array {
+export function areAllHistory(entries: readonly Entry[]): boolean {
+  return entries.length > 0 && entries.every(({ key }) => isHistoryKey(key))
+}
+
+/** One byte for the flags, and then `place (16) | hash (8) | size (4)` for each entry. */
+export function encodeManifest({ entries, hasUnmergedDeletes, isHistory }: Manifest): Uint8Array {
   const row = new Uint8Array(1 + entries.length * entryBytes)
   const view = new DataView(row.buffer)
-  row[0] = Number(hasUnmergedDeletes)
+  row[0] = (hasUnmergedDeletes ? flags.hasUnmergedDeletes : 0) | (isHistory ? flags.isHistory : 0)
   for (const [index, { place, hash, bytes }] of entries.entries()) {
     const start = 1 + index * entryBytes
     row.set(fromMapKey(place + hash), start)
@@ -67,5 +75,6 @@ export function decodeManifest(segment: string, row: Uint8Array): Manifest | und
       bytes: view.getUint32(start + sizeOffset),
       segment
     })
-  return { entries, hasUnmergedDeletes: row[0] !== 0 }
+  const has = (flag: number): boolean => ((row[0] ?? 0) & flag) !== 0
+  return { entries, hasUnmergedDeletes: has(flags.hasUnmergedDeletes), isHistory: has(flags.isHistory) }
 }

@@ -14,7 +14,7 @@
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
-import { openBody, type Summary } from '../format/body.ts'
+import { openBody, type Body } from '../format/body.ts'
 import type { MailboxCipher } from '../format/cipher.ts'
 import { readEnvelope } from '../../../relay-formats/envelope.ts'
 import {
@@ -32,8 +32,7 @@ import { conflictError } from './exchange.ts'
  */
 const readAheadMax = { segments: 6, bytes: 128 * 1024 } as const
 
-export interface Segment<Entry> {
-  readonly summary: Summary
+export interface Segment<Entry> extends Omit<Body, 'entries'> {
   readonly entries: readonly Entry[]
 }
 
@@ -102,7 +101,7 @@ export class SegmentReader<Entry> {
       const paused = slice.pauseAfterRow(encoded.length)
       if (paused !== undefined) await paused
     }
-    return { summary: body.summary, entries }
+    return { ...body, entries }
   }
 
   #request(name: string): Promise<Uint8Array | undefined> {

@@ -24,7 +24,7 @@ import { isDeleted } from '../../../dynamo/core/versions/record.ts'
 import type { Entry } from '../format/entry.ts'
 import { socketSegmentBytesMax } from '../../../relay-formats/frames.ts'
 import type { Appender, Refusal } from './appender.ts'
-import { garbageOf, segmentBytesTarget, segmentsToCompact } from './compaction.ts'
+import { garbageOf, historyApart, segmentBytesTarget, segmentsToCompact } from './compaction.ts'
 import type { Differences } from './differences.ts'
 import type { Exchange } from './exchange.ts'
 import type { EntryRef } from './local-entries.ts'
@@ -130,7 +130,10 @@ export class Upload {
     const pending = [...this.#differences.pending()]
     const outdated = new Set(pending.map(({ place }) => contents.live.get(place)?.segment))
     const current = known.checkpoint.names.filter(name => !outdated.has(name))
-    return segmentsToCompact(current.map(name => contents.usageOf(name)))
+    const chosenAmong = (isHistory: boolean): readonly string[] =>
+      segmentsToCompact(current.filter(name => known.isHistory(name) === isHistory).map(name => contents.usageOf(name)))
+    const chosen = chosenAmong(false)
+    return chosen.length > 0 ? chosen : chosenAmong(true)
   }
 
   /** Small entries share a segment. A large one travels alone, so that its refusal stops no other. */
@@ -146,7 +149,8 @@ export class Upload {
       if (pending.isErasure && batch[0]?.isErasure === false) break
       batch.push(pending)
     }
-    return batch
+    const { history, others } = historyApart(batch, each => each.bytes)
+    return batch[0] === history[0] ? history : others
   }
 
   /** Small edits that have interrupted a large upload go first (`preemption.ts`). */
@@ -193,7 +197,16 @@ export class Upload {
 
   /** Appends the segments' live entries again, so that the relay deletes them. */
   async #rewrite(segments: readonly string[]): Promise<Refusal | undefined> {
-    return this.#append(await this.#liveEntriesOf(segments), { usesReserve: true })
+    const refs = await this.#liveEntriesOf(segments)
+    const read = await this.#read(refs)
+    const { history, others } = historyApart(read, ({ encoded }) => encoded.length)
+    // The first of two appends frees nothing, so a full mailbox gets all in one. The history goes
+    // second, since a purge must end with its erasures.
+    const isApart =
+      history.length > 0 &&
+      read.length === refs.length &&
+      (await this.#append(others, { usesReserve: false }, others)) === undefined
+    return this.#append(isApart ? history : refs, { usesReserve: true }, isApart ? history : read)
   }
 
   async #liveEntriesOf(segments: readonly string[]): Promise<readonly ListedEntry[]> {
@@ -218,11 +231,12 @@ export class Upload {
    */
   async #append(
     refs: readonly EntryRef[],
-    { usesReserve }: { readonly usesReserve: boolean }
+    { usesReserve }: { readonly usesReserve: boolean },
+    alreadyRead?: readonly Entry[]
   ): Promise<Refusal | undefined> {
     const { known } = this.#exchange
     const contents = await known.contents()
-    const read = this.#differences.cached(refs) ?? (await this.#read(refs))
+    const read = alreadyRead ?? this.#differences.cached(refs) ?? (await this.#read(refs))
     // Dirty entries are not in the queue yet, and one of them may be the put of a move. So while
     // there are any, each delete that the mailbox does not have yet is held back. `mailboxChanged`
     // marks the held-back places as dirty, so that they are compared and queued again.

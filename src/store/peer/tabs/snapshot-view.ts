@@ -7,6 +7,7 @@ import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import type { CheckedRange } from '../../engine/input/options.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import type { Snapshot } from '../../mailbox/member/snapshot.ts'
+import { isHistoryList } from '../../support/history-lists.ts'
 import { isIn, spanOf } from '../../sync/local/spans.ts'
 import {
   StoredView,
@@ -55,7 +56,8 @@ export class SnapshotView extends StoredView {
   override range(range: CheckedRange): Promise<StoredRange | undefined> {
     // `spans` are the ranges of keys that are known completely. If the snapshot has all of the
     // group's data, that is the whole list, and a missing item really does not exist.
-    const spans = this.#snapshot.isWhole ? [spanOf({ list: range.list })] : []
+    const isWhole = this.#snapshot.isWhole && !isHistoryList(range.list)
+    const spans = isWhole ? [spanOf({ list: range.list })] : []
     return super.range(range, { spans })
   }
 

@@ -6,7 +6,8 @@ import type { Peer } from '../../../../src/store/api/peer.ts'
 import { portableCipher } from '../../../../src/store/mailbox/format/cipher.ts'
 import { mailboxKeys } from '../../../../src/store/mailbox/format/keys.ts'
 import { SegmentReader } from '../../../../src/store/mailbox/member/segment-reader.ts'
-import { listingDigest } from '../../../../src/relay-formats/listing.ts'
+import { readSnapshot } from '../../../../src/store/mailbox/member/snapshot.ts'
+import { listingDigest, segmentBytesOf } from '../../../../src/relay-formats/listing.ts'
 import { PeerClock } from '../../../../src/simulation/cluster/peer-clock.ts'
 import { family, milk } from './family.ts'
 
@@ -145,4 +146,27 @@ test('an erasure gets through while a value waits that will never fit', async ()
   await pass(5000)
   expect(stateOf(peer).mailbox).toBe('full')
   expect((await mailboxText()).includes('PIN 4711')).toBe(false)
+})
+
+test.for(['one by one', 'in a batch'])('a first visit skips a history made %s', async how => {
+  const { ada, ben, run, online, leave, slowly, source, listing } = await familyWithMailbox()
+  const { peer, items } = await online(ada)
+  const titles = Array.from({ length: 40 }, () => noisy(3000))
+  if (how === 'one by one') for (const title of titles) await slowly(items.put('diary', title))
+  else {
+    await slowly(peer.batch(batch => titles.forEach((title, at) => batch.put(items, `${at}`, title))))
+    await slowly(items.clear())
+  }
+  await slowly(items.put('milk', milk))
+  await leave(ada)
+  const names = await listing()
+  const fetched: string[] = []
+  const fetch = (name: string) => (fetched.push(name), source.fetch(name))
+  const snapshot = await run(readSnapshot({ ...source, fetch }, names))
+  const bytesOf = (some: readonly string[]) => some.reduce((sum, name) => sum + segmentBytesOf(name), 0)
+  expect(bytesOf(fetched)).toBeLessThan(bytesOf(names) / 2)
+  const keys = [...(snapshot?.records.keys() ?? [])]
+  expect(keys.filter(key => key.includes('items'))).toHaveLength(how === 'one by one' ? 2 : 41)
+  const lines = await run((await online(ben)).past.lines())
+  expect(lines).toHaveLength(how === 'one by one' ? 41 : 81)
 })
