@@ -7,7 +7,7 @@
  */
 import { isStoreError } from '../../dynamo/core/errors.ts'
 import { entryKey } from '../../store/peer/collections/collection-reads.ts'
-import type { Reader } from './reader.ts'
+import { fetchesAtOnceMax, inGroups, type Reader } from './reader.ts'
 import type { Verified } from './record.ts'
 import type { RecordSource } from './recorded-list.ts'
 
@@ -27,16 +27,22 @@ export async function readBin(reader: Reader, list: RecordSource, limit: number)
   const existing: string[] = []
   const decided = new Set<string>()
   let passed = 0
-  for await (const record of reader.records(list, { order: 'bin', expected: limit })) {
-    const { entry } = record.body
-    if (++passed - deletes.length > passedDeletesMax) break
-    if (decided.has(entry)) continue
-    if (!(await isDeleted(list, entry))) {
+  const stateOf = async (record: Verified): Promise<'exists' | 'in the bin' | undefined> => {
+    if (decided.has(record.body.entry)) return undefined
+    if (!(await isDeleted(list, record.body.entry))) return 'exists'
+    return (await isEnded(reader, list, record)) ? undefined : 'in the bin'
+  }
+  const records = reader.records(list, { order: 'bin', expected: limit })
+  for await (const group of inGroups(records, Math.min(limit, fetchesAtOnceMax))) {
+    const states = await Promise.all(group.map(stateOf))
+    for (const [at, record] of group.entries()) {
+      const { entry } = record.body
+      if (++passed - deletes.length > passedDeletesMax) return { deletes, existing }
+      if (states[at] === undefined || decided.has(entry)) continue
       decided.add(entry)
-      if (existing.length < limit) existing.push(entry)
-    } else if (!(await isEnded(reader, list, record))) {
-      decided.add(entry)
-      if (deletes.push(record) === limit) break
+      if (states[at] === 'exists') {
+        if (existing.length < limit) existing.push(entry)
+      } else if (deletes.push(record) === limit) return { deletes, existing }
     }
   }
   return { deletes, existing }

@@ -7,7 +7,7 @@ import type { Batch } from '../../store/api/batch.ts'
 import type { GetResult, RangeResult } from '../../store/api/requests.ts'
 import { recordListOf } from '../../store/support/history-lists.ts'
 import { entryPrefixOne } from './earlier-releases/format-one.ts'
-import { endOf, type Reader } from './reader.ts'
+import { endOf, inGroups, type Reader } from './reader.ts'
 import { prefixOf, timePrefixOf } from './record.ts'
 import type { RecordSource } from './recorded-list.ts'
 import { getItem } from './stored-records.ts'
@@ -118,10 +118,12 @@ export class Erasure {
 }
 
 async function areErased(list: RecordSource, items: readonly string[]): Promise<boolean> {
-  for (const item of items) {
+  const isErased = async (item: string): Promise<boolean> => {
     const { siblings = [] } = (await getItem(list, recordListOf(list.name, 'entry'), item)) ?? {}
-    if (siblings.length === 0 || siblings.some(({ value }) => value)) return false
+    return siblings.length > 0 && !siblings.some(({ value }) => value)
   }
+  for await (const group of inGroups(items))
+    if ((await Promise.all(group.map(isErased))).includes(false)) return false
   return true
 }
 

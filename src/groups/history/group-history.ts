@@ -30,7 +30,7 @@ import { liveAnswer } from './live-answer.ts'
 import { readBin } from './bin.ts'
 import { Erasure, notWhole } from './erase.ts'
 import { readBinLines, readLines, readUnconfirmed } from './queries.ts'
-import { Reader } from './reader.ts'
+import { inGroups, Reader } from './reader.ts'
 import { RecordWriter, type WriterDependencies } from './record-writer.ts'
 import { RecordedList } from './recorded-list.ts'
 import { Recorder } from './recorder.ts'
@@ -239,7 +239,8 @@ export class GroupHistory implements GroupHistoryCalls {
     if (!first.isWhole) throw notWhole()
     const erasePage = async (erasure: Erasure): Promise<number> => {
       const { deletes } = await readBin(reader, list, binPageMax)
-      for (const { body } of deletes) await erasure.erase(list, body.entry)
+      for await (const group of inGroups(deletes))
+        await Promise.all(group.map(({ body }) => erasure.erase(list, body.entry)))
       return deletes.length
     }
     while ((await this.#erasing(list, erasePage)) === binPageMax);

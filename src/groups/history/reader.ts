@@ -12,8 +12,8 @@ import { StoredRecords } from './stored-records.ts'
 
 const pageItemsMax = 100
 const pageBytesMax = 500_000
-/** Records that are fetched one by one are fetched this many at a time. */
-const fetchesAtOnceMax = 16
+/** Each read waits for the disk, so this many are made at a time. */
+export const fetchesAtOnceMax = 16
 /**
  * A read ends after this many items of junk, so that a member cannot keep the others' pages busy.
  */
@@ -36,6 +36,16 @@ type Found = AsyncGenerator<Verified | undefined>
 
 /** Ids are hexadecimal, so this bound comes after all that begin with the prefix. */
 export const endOf = (prefix: string): string => `${prefix}g`
+
+/** Yields the items in groups, whose reads the caller makes at once. */
+export async function* inGroups<Item>(
+  items: AsyncIterable<Item> | Iterable<Item>,
+  size: number = fetchesAtOnceMax
+): AsyncGenerator<readonly Item[]> {
+  const group: Item[] = []
+  for await (const item of items) if (group.push(item) === size) yield group.splice(0)
+  if (group.length > 0) yield group
+}
 
 export class Reader {
   readonly stored: StoredRecords

@@ -128,7 +128,7 @@ test.for(fillings.flatMap(each => ['erase', 'emptyBin'].map(call => ({ ...each, 
     else for (const id of ids) await run(items.put(id, milk).then(() => past.erase(id)))
     expect(await until(() => isSynced(peer) === true)).toBe(true)
     expect((await mailboxText()).includes('PIN 4711')).toBe(false)
-    await slowly(items.put('new', noisy(10_000)))
+    await slowly(items.put('new', noisy(bytes > 1000 ? 100_000 : 3000)))
     expect(await until(() => isSynced(peer) === true)).toBe(true)
     await leave(ada)
     const lines = await run((await online(ben)).past.lines())
