@@ -9,7 +9,7 @@ import { isStoreError } from '../../dynamo/core/errors.ts'
 import { entryKey } from '../../store/peer/collections/collection-reads.ts'
 import { fetchesAtOnceMax, inGroups, type Reader } from './reader.ts'
 import type { Verified } from './record.ts'
-import type { RecordSource } from './recorded-list.ts'
+import type { RecordedList, RecordSource } from './recorded-list.ts'
 
 /** A read of the bin gives up after this many deletes that add nothing to its result. */
 const passedDeletesMax = 20_000
@@ -22,7 +22,8 @@ export interface Bin {
   readonly existing: readonly string[]
 }
 
-export async function readBin(reader: Reader, list: RecordSource, limit: number): Promise<Bin> {
+export async function readBin(reader: Reader, kept: RecordedList, limit: number): Promise<Bin> {
+  const list = kept.skippingEmptyLists()
   const deletes: Verified[] = []
   const existing: string[] = []
   const decided = new Set<string>()
@@ -32,8 +33,10 @@ export async function readBin(reader: Reader, list: RecordSource, limit: number)
     if (!(await isDeleted(list, record.body.entry))) return 'exists'
     return (await isEnded(reader, list, record)) ? undefined : 'in the bin'
   }
+  const slice = kept.newTimeSlice()
   const records = reader.records(list, { order: 'bin', expected: limit })
   for await (const group of inGroups(records, Math.min(limit, fetchesAtOnceMax))) {
+    await slice.pauseIfOver()
     const states = await Promise.all(group.map(stateOf))
     for (const [at, record] of group.entries()) {
       const { entry } = record.body

@@ -153,7 +153,7 @@ async function* itemsOf(
     let from: string | Uint8Array | undefined = prefix
     while (from !== undefined) {
       const bounds = { from, to: prefix + until, limit: pageMax.items, bytesMax: pageMax.bytes }
-      const page: RangeResult = await list.peer.range(recordList, { ...bounds, r: 1 })
+      const page: RangeResult = await list.range(recordList, bounds)
       if (mustBeWhole && !page.isWhole) throw notWhole()
       for (const { itemText = '', siblings, context } of page.entries) {
         if (isOne) yield* copiesOfFormatOne(list, itemText.slice(prefix.length))

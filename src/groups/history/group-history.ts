@@ -235,12 +235,15 @@ export class GroupHistory implements GroupHistoryCalls {
 
   async #emptyBin(list: RecordedList): Promise<void> {
     const { reader } = this.#historyOf(list)
-    const first = await list.peer.range(recordListOf(list.name, 'bin'), { limit: 1, r: 1 })
+    const first = await list.range(recordListOf(list.name, 'bin'), { limit: 1 })
     if (!first.isWhole) throw notWhole()
     const erasePage = async (erasure: Erasure): Promise<number> => {
       const { deletes } = await readBin(reader, list, binPageMax)
-      for await (const group of inGroups(deletes))
-        await Promise.all(group.map(({ body }) => erasure.erase(list, body.entry)))
+      const [source, slice] = [list.skippingEmptyLists(), list.newTimeSlice()]
+      for await (const group of inGroups(deletes)) {
+        await slice.pauseIfOver()
+        await Promise.all(group.map(({ body }) => erasure.erase(source, body.entry)))
+      }
       return deletes.length
     }
     while ((await this.#erasing(list, erasePage)) === binPageMax);

@@ -140,15 +140,15 @@ export class Reader {
 }
 
 async function* pagesOf(
-  { peer }: RecordSource,
+  list: RecordSource,
   recordList: string,
   prefix: string,
   { since, expected }: Range
 ): AsyncGenerator<readonly RangeEntry[]> {
   let to: string | Uint8Array | undefined = endOf(prefix)
   for (let limit = Math.min(expected, pageItemsMax); to !== undefined; limit = pageItemsMax) {
-    const options = { from: prefix + since, to, limit, reverse: true, bytesMax: pageBytesMax, r: 1 }
-    const page: RangeResult = await peer.range(recordList, options)
+    const options = { from: prefix + since, to, limit, reverse: true, bytesMax: pageBytesMax }
+    const page: RangeResult = await list.range(recordList, options)
     if (page.entries.length > 0) yield page.entries
     to = page.next
   }

@@ -9,7 +9,13 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { DataTypeCollection, DataTypeCollectionOptions } from '../../store/api/collections.ts'
 import type { DataType } from '../../store/api/data-types.ts'
 import type { Peer } from '../../store/api/peer.ts'
-import type { PutResult, SiblingInfo, UpdateOptions } from '../../store/api/requests.ts'
+import type {
+  PutResult,
+  RangeOptions,
+  RangeResult,
+  SiblingInfo,
+  UpdateOptions
+} from '../../store/api/requests.ts'
 import type { Writer } from '../../store/crdt/actors.ts'
 import { encodeStore, type DotStore } from '../../store/crdt/dot-store.ts'
 import type { BatchDependencies } from '../../store/peer/collections/batch.ts'
@@ -33,10 +39,13 @@ const bytesFormat = codecFormat<Uint8Array>({
   merge: 'last-write-wins'
 })
 
+/** A read of a list that the device has may queue behind an erasure's own writes. */
+const busyDiskMs = 60_000
+
 /** What a reader needs of a list, to fetch and decrypt its records. */
 export type RecordSource = Pick<
   RecordedList,
-  'peer' | 'name' | 'keepMs' | 'nowMs' | 'openRecord' | 'sourceOf'
+  'peer' | 'name' | 'keepMs' | 'nowMs' | 'openRecord' | 'range' | 'sourceOf'
 >
 
 export class RecordedList {
@@ -95,8 +104,28 @@ export class RecordedList {
 
   /** Another list, such as one that an entry has come from. Its records are opened by these keys. */
   readonly sourceOf = (name: string): RecordSource => {
-    const { peer, keepMs, nowMs, openRecord, sourceOf } = this
-    return { peer, name, keepMs, nowMs, openRecord, sourceOf }
+    const { peer, keepMs, nowMs, openRecord, range, sourceOf } = this
+    return { peer, name, keepMs, nowMs, openRecord, range, sourceOf }
+  }
+
+  readonly range = (recordList: string, options: RangeOptions): Promise<RangeResult> =>
+    this.peer.range(recordList, { ...options, r: 1 })
+
+  /**
+   * This list for one call that reads the records of many entries. Most histories have no parts and
+   * no records of format 1. One read shows that, and saves a read for each entry.
+   */
+  skippingEmptyLists(): RecordSource {
+    const firstPages = new Map<string, Promise<RangeResult>>()
+    const range: RecordSource['range'] = async (recordList, options) => {
+      const reading = firstPages.get(recordList) ?? this.range(recordList, { limit: 1 })
+      firstPages.set(recordList, reading)
+      const first = await reading
+      if (!first.isWhole) return this.range(recordList, options)
+      if (first.entries.length === 0 && first.next === undefined) return first
+      return this.range(recordList, { ...options, timeoutMs: busyDiskMs })
+    }
+    return { ...this.sourceOf(this.name), range }
   }
 
   newTimeSlice(): TimeSlice {

@@ -128,7 +128,11 @@ export class Appender {
         compression: Math.min(segment.length / plainBytes, 1)
       }
     this.appends += 1
-    const manifest = { entries: listedEntries(name, entries), hasUnmergedDeletes: false, isHistory: areAllHistory(entries) }
+    const manifest = {
+      entries: listedEntries(name, entries),
+      hasUnmergedDeletes: false,
+      isHistory: areAllHistory(entries)
+    }
     contents.add(manifest.entries)
     known.setManifest(name, manifest)
     known.advance(listing, summary, contents)
@@ -215,7 +219,12 @@ export class Appender {
       usesReserve
     }
     const historyBits = historyBitsOf(kept.map(known.isHistory))
-    const segment = await sealSegment(cipher, header, { ...body, historyBits }, run.random.bytes(nonceBytes))
+    const segment = await sealSegment(
+      cipher,
+      header,
+      { ...body, historyBits },
+      run.random.bytes(nonceBytes)
+    )
     const name = segmentName(header.number, segment)
     return { segment, name, listing: [...kept, name] }
   }

@@ -104,6 +104,12 @@ export class Differences {
     for (const place of places) if (!this.#dirty.has(place)) this.#dirty.set(place, { place })
   }
 
+  /** Has entries compared again that an upload has left out. Their keys save a scan for each. */
+  heldBack(refs: readonly EntryRef[]): void {
+    for (const { place, key } of refs)
+      if (!this.#dirty.has(place)) this.#dirty.set(place, { place, key })
+  }
+
   /** Skips the scan if the replica is as it was at the checkpoint. */
   compareDigests(): void {
     const { local, known } = this.#exchange

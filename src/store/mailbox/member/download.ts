@@ -84,7 +84,11 @@ export class Download {
     const head = await this.#reader.read(headName)
     const { history, others } = olderSegments(this.#names, head.historyBits)
     // A merged segment costs no request, and must shadow what is older.
-    const older = [...history.filter(name => !isUnmerged(name)), ...others, ...history.filter(isUnmerged)]
+    const older = [
+      ...history.filter(name => !isUnmerged(name)),
+      ...others,
+      ...history.filter(isUnmerged)
+    ]
     const unmerged = older.filter(isUnmerged)
     // The head's summary says how many keys its writer had. If this device has fewer, and has not
     // had that writer's data before, its replica counts as incomplete until it has caught up.
@@ -113,7 +117,11 @@ export class Download {
     const deletes = newEntries.filter(({ record }) => isDeleted(record))
     this.#deletes.set(name, deletes)
     await local.merge(newEntries.filter(({ record }) => !isDeleted(record)))
-    known.setManifest(name, { entries, hasUnmergedDeletes: deletes.length > 0, isHistory: areAllHistory(segment.entries) })
+    known.setManifest(name, {
+      entries,
+      hasUnmergedDeletes: deletes.length > 0,
+      isHistory: areAllHistory(segment.entries)
+    })
     const canSaveLater =
       newEntries.length === 0 && run.clock.monotonicMs() < this.#savedMs + saveEveryMs
     if (canSaveLater) return

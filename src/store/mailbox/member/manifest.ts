@@ -76,5 +76,9 @@ export function decodeManifest(segment: string, row: Uint8Array): Manifest | und
       segment
     })
   const has = (flag: number): boolean => ((row[0] ?? 0) & flag) !== 0
-  return { entries, hasUnmergedDeletes: has(flags.hasUnmergedDeletes), isHistory: has(flags.isHistory) }
+  return {
+    entries,
+    hasUnmergedDeletes: has(flags.hasUnmergedDeletes),
+    isHistory: has(flags.isHistory)
+  }
 }

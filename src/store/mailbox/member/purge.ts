@@ -19,9 +19,7 @@ import type { PendingEntry } from './upload-order.ts'
 
 /** The tombstone of an expiry is no erasure. Some record expires each day. */
 export function erasesRecord({ key, record }: Entry): boolean {
-  return (
-    isDeleted(record) && isHistoryKey(key) && record.siblings.some(each => !each.expiresAtMs)
-  )
+  return isDeleted(record) && isHistoryKey(key) && record.siblings.some(each => !each.expiresAtMs)
 }
 
 /** The segments with garbage, most garbage first, except that one with an erasure comes last. */
@@ -48,7 +46,8 @@ export function segmentsToPurge(
   if (!pending.some(({ isErasure }) => isErasure)) return []
   const ordered = inRewriteOrder(names, contents, pending)
   const waiting = segmentsOf(pending, contents, false)
-  const ready = waiting.size === 0 ? ordered : ordered.slice(0, -1).filter(name => !waiting.has(name))
+  const ready =
+    waiting.size === 0 ? ordered : ordered.slice(0, -1).filter(name => !waiting.has(name))
   const chosen: string[] = []
   let bytes = 0
   for (const name of ready) {

@@ -46,7 +46,9 @@ export async function readSnapshot(
   const headName = names.at(-1)
   if (headName === undefined) return undefined
   // A small segment costs less than a further round trip, even if it turns out to be a history's.
-  reader.readAhead(names.toReversed().filter(name => name === headName || segmentBytesOf(name) <= guessedBytesMax))
+  reader.readAhead(
+    names.toReversed().filter(name => name === headName || segmentBytesOf(name) <= guessedBytesMax)
+  )
   const head = await reader.read(headName)
   const live = new LiveRecords()
   const newestFirst = [headName, ...olderSegments(names, head.historyBits).others]

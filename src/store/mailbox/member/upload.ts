@@ -131,7 +131,11 @@ export class Upload {
     const outdated = new Set(pending.map(({ place }) => contents.live.get(place)?.segment))
     const current = known.checkpoint.names.filter(name => !outdated.has(name))
     const chosenAmong = (isHistory: boolean): readonly string[] =>
-      segmentsToCompact(current.filter(name => known.isHistory(name) === isHistory).map(name => contents.usageOf(name)))
+      segmentsToCompact(
+        current
+          .filter(name => known.isHistory(name) === isHistory)
+          .map(name => contents.usageOf(name))
+      )
     const chosen = chosenAmong(false)
     return chosen.length > 0 ? chosen : chosenAmong(true)
   }
@@ -197,7 +201,10 @@ export class Upload {
 
   /** Appends the segments' live entries again, so that the relay deletes them. */
   async #rewrite(segments: readonly string[]): Promise<Refusal | undefined> {
-    const refs = await this.#liveEntriesOf(segments)
+    // A manifest has no keys, and finding one takes a scan. The pending entries know theirs.
+    const keys = new Map(Array.from(this.#differences.pending(), ({ place, key }) => [place, key]))
+    const live = await this.#liveEntriesOf(segments)
+    const refs = live.map(({ place }) => ({ place, key: keys.get(place) }))
     const read = await this.#read(refs)
     const { history, others } = historyApart(read, ({ encoded }) => encoded.length)
     // The first of two appends frees nothing, so a full mailbox gets all in one. The history goes
@@ -238,14 +245,14 @@ export class Upload {
     const contents = await known.contents()
     const read = alreadyRead ?? this.#differences.cached(refs) ?? (await this.#read(refs))
     // Dirty entries are not in the queue yet, and one of them may be the put of a move. So while
-    // there are any, each delete that the mailbox does not have yet is held back. `mailboxChanged`
+    // there are any, each delete that the mailbox does not have yet is held back. `heldBack`
     // marks the held-back places as dirty, so that they are compared and queued again.
     const isNewDelete = ({ place, hash, record }: Entry): boolean =>
       isDeleted(record) && hash !== contents.live.get(place)?.hash
     const entries = this.#differences.hasDirty ? read.filter(entry => !isNewDelete(entry)) : read
     const places = new Set(entries.map(({ place }) => place))
-    const waiting = refs.map(({ place }) => place).filter(place => !places.has(place))
-    this.#differences.mailboxChanged(waiting)
+    const waiting = refs.filter(({ place }) => !places.has(place))
+    this.#differences.heldBack(waiting)
     if (entries.length === 0 && waiting.length > 0) return undefined
 
     // The segment is the last one if it leaves no entry pending.

@@ -8,7 +8,6 @@ import { mailboxKeys } from '../../../../src/store/mailbox/format/keys.ts'
 import { SegmentReader } from '../../../../src/store/mailbox/member/segment-reader.ts'
 import { readSnapshot } from '../../../../src/store/mailbox/member/snapshot.ts'
 import { listingDigest, segmentBytesOf } from '../../../../src/relay-formats/listing.ts'
-import { PeerClock } from '../../../../src/simulation/cluster/peer-clock.ts'
 import { family, milk } from './family.ts'
 
 const dayMs = 86_400_000
@@ -23,11 +22,11 @@ const isSynced = (peer: Peer) => stateOf(peer).mailbox === 'synced' && stateOf(p
 
 async function familyWithMailbox(options?: Parameters<typeof family>[0]) {
   const all = await family(options)
-  const { invite, relay, run, world, pass } = all
+  const { invite, relay, ada, run, pass } = all
   const keys = mailboxKeys(invite.secret, invite.cluster)
   const listing = async () => (await run(relay.mailbox(keys.id).list(listingDigest([])))) ?? []
   const source = {
-    clock: new PeerClock(world.cluster.time, 0),
+    clock: ada.app.host.environment,
     cipher: portableCipher(keys),
     isSigned: () => true,
     fetch: (name: string) => relay.mailbox(keys.id).read(name)
@@ -154,7 +153,9 @@ test.for(['one by one', 'in a batch'])('a first visit skips a history made %s', 
   const titles = Array.from({ length: 40 }, () => noisy(3000))
   if (how === 'one by one') for (const title of titles) await slowly(items.put('diary', title))
   else {
-    await slowly(peer.batch(batch => titles.forEach((title, at) => batch.put(items, `${at}`, title))))
+    await slowly(
+      peer.batch(batch => titles.forEach((title, at) => batch.put(items, `${at}`, title)))
+    )
     await slowly(items.clear())
   }
   await slowly(items.put('milk', milk))
@@ -163,7 +164,8 @@ test.for(['one by one', 'in a batch'])('a first visit skips a history made %s', 
   const fetched: string[] = []
   const fetch = (name: string) => (fetched.push(name), source.fetch(name))
   const snapshot = await run(readSnapshot({ ...source, fetch }, names))
-  const bytesOf = (some: readonly string[]) => some.reduce((sum, name) => sum + segmentBytesOf(name), 0)
+  const bytesOf = (some: readonly string[]) =>
+    some.reduce((sum, name) => sum + segmentBytesOf(name), 0)
   expect(bytesOf(fetched)).toBeLessThan(bytesOf(names) / 2)
   const keys = [...(snapshot?.records.keys() ?? [])]
   expect(keys.filter(key => key.includes('items'))).toHaveLength(how === 'one by one' ? 2 : 41)
