@@ -12,7 +12,7 @@ import { prefixOf, timePrefixOf } from './record.ts'
 import type { RecordSource } from './recorded-list.ts'
 import { getItem } from './stored-records.ts'
 
-const pageMax = { items: 250, bytes: 2 ** 20 } as const
+const pageMax = { items: 100, bytes: 2 ** 20 } as const
 /** An erasure follows an entry back through this many moves. */
 const movesMax = 256
 

@@ -172,8 +172,9 @@ const applied = (text: string, { start, removed, inserted }: Splice): string =>
 function spliceOf(before: string, after: string): Omit<Splice, 'field' | 'base'> {
   const shared = Math.min(before.length, after.length)
   let [start, kept] = [0, 0]
-  while (start < shared && before[start] === after[start]) start++
-  while (kept < shared - start && before.at(-1 - kept) === after.at(-1 - kept)) kept++
+  const fromEnd = (text: string): number => text.charCodeAt(text.length - 1 - kept)
+  while (start < shared && before.charCodeAt(start) === after.charCodeAt(start)) start++
+  while (kept < shared - start && fromEnd(before) === fromEnd(after)) kept++
   for (let step = 0; step < wordLengthMax && isInWord(after[start - 1]); step++) start--
   for (let step = 0; step < wordLengthMax && isInWord(after[after.length - kept]); step++) kept--
   return {

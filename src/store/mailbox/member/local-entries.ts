@@ -44,6 +44,8 @@ export interface EntryRef {
 
 /** How many entries share one read of the storage, and one step of the protocol. */
 const batchEntries = { read: 64, merge: 256 } as const
+/** Finding an entry's key takes a scan, and a page begins all scans of a batch in one task. */
+const keyScansAtOnceMax = 16
 
 export class LocalEntries {
   readonly #run: MemberRun
@@ -115,7 +117,7 @@ export class LocalEntries {
     const [slice, wholeRead] = [new TimeSlice(clock), new TimeSlice(clock)]
     for (let start = 0; start < refs.length; start += batchEntries.read) {
       const batch = refs.slice(start, start + batchEntries.read)
-      const keys = await Promise.all(batch.map(async ref => ref.key ?? this.#keyAt(ref.place)))
+      const keys = await this.#keysOf(batch)
       const storageKeys = keys.flatMap(key => (key === undefined ? [] : [rowKey(key)]))
       const rows = (await intactValues(storage, storageKeys, this.#damaged)).values()
       for (const [index, ref] of batch.entries()) {
@@ -166,6 +168,18 @@ export class LocalEntries {
         fail: () => done(false)
       })
     })
+  }
+
+  async #keysOf(refs: readonly EntryRef[]): Promise<readonly (Uint8Array | undefined)[]> {
+    const keys = refs.map(({ key }) => key)
+    const unknown = [...refs.entries()].filter(([, { key }]) => key === undefined)
+    while (unknown.length > 0)
+      await Promise.all(
+        unknown.splice(0, keyScansAtOnceMax).map(async ([at, { place }]) => {
+          keys[at] = await this.#keyAt(place)
+        })
+      )
+    return keys
   }
 
   async #keyAt(place: string): Promise<Uint8Array | undefined> {
