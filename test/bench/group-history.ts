@@ -1,6 +1,6 @@
 /**
  * `npm run bench -- group-history [--only note,batch,visit,tasks] [--rounds 3]`: what a group's
- * signed history costs in Chromium. `docs/performance.md` has the method of each figure.
+ * signed history costs in Chromium. `README.md` has the method of each figure.
  */
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
