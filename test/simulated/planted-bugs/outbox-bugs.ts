@@ -34,9 +34,9 @@ export const outboxBugs: readonly PlantedBug[] = [
     name: 'new-id-after-reload',
     breaks: 'an entry that may have been sent is a new write after a reload',
     file: 'store/sync/outbox/entry-row.ts',
-    find: 'new OutboxEntry(number, row, row.madeAtMs)',
+    find: 'new OutboxEntry(number, { ...row, eventTag }, row.madeAtMs)',
     replace:
-      'new OutboxEntry(number, { ...row, request: `ffff${row.request.slice(4)}` as RequestId }, row.madeAtMs)',
+      'new OutboxEntry(number, { ...row, eventTag, request: `ffff${row.request.slice(4)}` as RequestId }, row.madeAtMs)',
     foundBy
   },
   {
