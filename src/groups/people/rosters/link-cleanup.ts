@@ -67,10 +67,13 @@ export async function visitForwards(
     const { roster } = forward
     await Promise.all(
       rosterRegisters(host, group, forward).map(async register => {
-        const reading = { register, ...(await register.restore(logOf(group, forward.signer))) }
-        // A newcomer has no copy yet. Nobody replaces her copy, because a former owner can still
+        const log = logOf(group, forward.signer)
+        const reading = { register, ...(await register.restore(log)) }
+        // A newcomer has no copy yet, and a device that has got a newer link from its keyring has
+        // only the beginning. A copy grows, but is never replaced, because a former owner can still
         // write into that register.
-        if (logOf(group, forward.signer).length === 0 && reading.names.length > 0)
+        const { names } = reading
+        if (names.length > log.length && log.every(({ name }, at) => name === names[at]))
           await keepLog(host, group, forward.signer, reading)
         if (roster === undefined) return
         const repaired = await repair(reading, roster)
