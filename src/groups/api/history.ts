@@ -76,7 +76,7 @@ export interface SignedLine<Value = unknown> {
   /**
    * True if `before` and `after` are left out, so that the line cannot be restored. That is so if
    * the values do not fit this page's data type, as with an edit from before an `upgrade`, or if an
-   * earlier record that a long text builds on has not arrived.
+   * earlier record that a long text builds on has not arrived, or was erased.
    */
   readonly lacksValues?: true
 }
@@ -120,7 +120,8 @@ export interface SignedHistory<Value> {
    */
   live(options?: LinesOptions): Live<LiveLines<Value>>
   /**
-   * Reads the last delete of each entry that is deleted now, newest first.
+   * Reads the last delete of each entry that is deleted now, newest first. Without the option
+   * `limit`, it reads the newest 100.
    *
    * @example const deleted = await groups.history.keep(items).history.bin()
    */
@@ -134,13 +135,16 @@ export interface SignedHistory<Value> {
   /**
    * Undoes the change of a line: it sets the edited fields back, brings a deleted entry back, or
    * deletes an added entry. The restore has a line of its own. If Ada and Ben both restore the same
-   * line, it takes effect only once. A deleted entry comes back upgraded, and with its expiry.
+   * line, it takes effect only once. A deleted entry comes back upgraded, and with its expiry. A
+   * field goes back as a whole, so later edits of it are undone too, also in a counter, a set or a
+   * map.
    *
    * It resolves to false if there is nothing to undo. It fails like a write. It also fails with
-   * `ERR_CONFLICT` if the line lacks its values, if its record or its deleted entry has expired, if
-   * it is the line of a move, or that of an edit whose entry has been deleted since.
+   * `ERR_CONFLICT` if the line lacks its values, if it is of another list or was erased, if its
+   * record or its deleted entry has expired, if it is the line of a move, or that of an edit whose
+   * entry has been deleted or moved since.
    *
-   * @example const { history: past } = groups.history.keep(items); for (const line of await past.bin()) await past.restore(line)
+   * @example const { history: past } = groups.history.keep(items); for (const line of await past.bin({ limit: 3 })) await past.restore(line)
    */
   restore(line: SignedLine<Value>): Promise<boolean>
   /**
@@ -150,19 +154,24 @@ export interface SignedHistory<Value> {
    * It works offline and in a full mailbox. It does not reach the records of a friend that this
    * device has not received, or a backup. It fails with `ERR_NOT_KNOWN_YET` before the first sync.
    *
+   * An index or a search keeps an entry's earlier keys on a device's disk until it is next used
+   * there. After 30 days without use, the use of another index deletes it.
+   *
    * @example await groups.history.keep(items).history.erase('milk')
    */
   erase(id: string): Promise<void>
   /**
-   * Calls `erase` for each entry in the bin.
+   * Calls `erase` for each entry in the bin, also beyond the `limit` of `bin`. It fails with
+   * `ERR_OPTIONS` if it gets an argument.
    *
    * @example await groups.history.keep(items).history.emptyBin()
    */
   emptyBin(): Promise<void>
   /**
-   * Names the fields of an entry whose present value appears in no signed record. A value without
-   * fields has the one name `''`. Such a field is no proof of tampering: its value may be a merge
-   * of two people's edits, or the record may have expired or been erased.
+   * Names the fields of an entry whose present value no signed record has set, or one has replaced
+   * since. A value without fields has the one name `''`. Such a field is no proof of tampering: its
+   * value may be a merge of two people's edits, an edit may have won over the entry's delete or
+   * followed its move, or the record may have expired or been erased.
    *
    * @example const fields = await groups.history.keep(items).history.unconfirmed('milk')
    */

@@ -207,7 +207,15 @@ export class GroupHistory implements GroupHistoryCalls {
         const entry = checkedId(id)
         await this.#erasing(list, erasure => erasure.erase(list, entry))
       },
-      emptyBin: () => this.#emptyBin(list),
+      emptyBin: async (only?: unknown) => {
+        // There is no undo, so `emptyBin('milk')` must not erase the rest of the bin.
+        if (only !== undefined)
+          throw new StoreError(
+            'ERR_OPTIONS',
+            'emptyBin takes no argument, since it erases the whole bin. For one entry, call erase(id).'
+          )
+        await this.#emptyBin(list)
+      },
       unconfirmed: async id => (await unconfirmed(id)).result,
       liveUnconfirmed: id =>
         liveAnswer(

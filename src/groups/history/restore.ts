@@ -56,11 +56,16 @@ export async function restore(
   const { id, entry, type, fields } = Object(line) as Partial<SignedLine>
   if (typeof id !== 'string' || typeof entry !== 'string' || !Array.isArray(fields))
     throw new StoreError('ERR_OPTIONS', 'restore needs a line, as lines() or bin() has given it.')
+  // A line does not name its list, so only its record shows that it is about this list's entry.
+  // Otherwise the undo of "added milk" in the list `work` would delete the milk of `home`.
+  const record = await reader.record(list, entry, id)
+  if (record === undefined)
+    throw cannotRestore('Its record has expired, was erased, or is of another list.')
   if (type === 'added' || type === 'restored')
     return (await recorded({}, options => list.plain.delete(entry, options))).existed
   if (type === 'moved') throw cannotRestore('It is a move. Take the entry back with moveEntry.')
   if (line.lacksValues === true) throw cannotRestore('Its record lacks the earlier value.')
-  const deleted = type === 'deleted' ? (await reader.record(list, entry, id))?.body : undefined
+  const deleted = type === 'deleted' ? record.body : undefined
   const restored = (present: DotStore | undefined, writer: Writer): DotStore =>
     type === 'deleted'
       ? undeleted(deleted, present, list.nowMs)
@@ -87,8 +92,7 @@ function undeleted(
   nowMs: number
 ): DotStore {
   if (present !== undefined) throw new NothingToRestore()
-  if (deleted?.state === undefined)
-    throw cannotRestore('Its record has expired, was erased, or is of another list.')
+  if (deleted?.state === undefined) throw cannotRestore('Its record lacks the earlier value.')
   if ((deleted.expiresAt ?? Infinity) <= nowMs) throw cannotRestore('Its entry has expired.')
   return decodeStoreText(deleted.state)
 }
@@ -100,7 +104,8 @@ function withEarlierFields(
   store: DotStore | undefined,
   writer: Writer
 ): DotStore {
-  if (store === undefined) throw cannotRestore('Its entry is deleted. Restore that from the bin.')
+  if (store === undefined)
+    throw cannotRestore('Its entry is deleted or moved. Restore it from the bin, or move it back.')
   const present = type.read(store.root)
   // The change may have added a key to a map. `before` lacks that key, so it is removed here. A
   // value with fixed fields loses none.
