@@ -65,7 +65,8 @@ export const originOf = <Value, Key extends IndexKey>(index: Index<Value, Key>):
  * entries that it shows. Any other function, such as one that calls a helper or uses an outer
  * variable, may have changed unseen. Each such function object is run once over the whole list, in
  * slices. Promises wait for that, and live entries show meanwhile. So for a long list, make such an
- * index once, and keep it.
+ * index once, and keep it. A variable that changes under one function object is not noticed, so
+ * make a new function for each of its values.
  *
  * @throws StoreError `ERR_OPTIONS`; `ERR_OVERLOADED` for more than 1,024 indexes of one peer
  *

@@ -6,6 +6,7 @@
  * of a hundred pages are still found by their title.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
 import { kindOf } from '../../store/support/text.ts'
 import { indexBy } from '../index-of.ts'
 import type { Index, IndexableCollection, IndexKeyPart } from '../types.ts'
@@ -22,8 +23,10 @@ const orderLengthMax = 1000
 export function searchIndexOf<Value>(
   collection: IndexableCollection<Value>,
   textsOf: (value: Value) => SearchTexts,
-  { name = '', version, orderBy }: SearchOptions<Value> = {}
+  options: SearchOptions<Value> = {}
 ): Index<Value> {
+  new OptionReader('searchOf options', options, ['name', 'version', 'orderBy']).finish()
+  const { name = '', version, orderBy } = options
   if (typeof textsOf !== 'function' || (orderBy !== undefined && typeof orderBy !== 'function'))
     throw new StoreError(
       'ERR_OPTIONS',

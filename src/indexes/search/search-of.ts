@@ -7,6 +7,7 @@
  * it. The query then walks those keys in order, and the words only filter them.
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
+import { OptionReader } from '../../store/support/option-reader.ts'
 import { kindOf } from '../../store/support/text.ts'
 import type { CountQuery, IndexableCollection } from '../types.ts'
 import { searchIndexOf } from './search-index.ts'
@@ -46,9 +47,18 @@ export function searchOf<Value>(
     return orderBy && and.length > 0 ? { prefix: ['order'], and } : rangesOf(text)
   }
   return {
-    entries: async (text, query) => index.entries({ ...query, ...orderedRangesOf(text) }),
-    count: async (text, options) => index.count({ ...options, ...rangesOf(text) }),
-    live: (text, query) => index.live({ ...query, ...orderedRangesOf(text) }),
+    entries: async (text, query) => {
+      new OptionReader('entries options', query, ['limit', 'reverse', 'signal']).finish()
+      return index.entries({ ...query, ...orderedRangesOf(text) })
+    },
+    count: async (text, query) => {
+      new OptionReader('count options', query, ['signal']).finish()
+      return index.count({ ...query, ...rangesOf(text) })
+    },
+    live: (text, query) => {
+      new OptionReader('live options', query, ['limit', 'reverse']).finish()
+      return index.live({ ...query, ...orderedRangesOf(text) })
+    },
     liveCount: text => index.liveCount(rangesOf(text)),
     progress: () => index.progress()
   }

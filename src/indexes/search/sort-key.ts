@@ -47,9 +47,10 @@ function sortableNumber(digits: string): string {
  * Returns a text that sorts as people expect of a name or a title, for a key of an index or for
  * `orderBy`: anna, Ärztehaus, Ben, Room 9, Room 10.
  *
- * Case, accents and punctuation do not count, and numbers sort by their value. The order is the same
- * on every device and for every language, so the Swedish Å is among the A, and Chinese is in the
- * order of Unicode. Only about the first 128 letters count.
+ * Case, accents and punctuation do not count, and each run of digits sorts by its value. So 1.5
+ * precedes 1.25, as in a version: sort amounts by a number. The order is the same on every device
+ * and for every language, so the Swedish Å is among the A, and Chinese is in the order of Unicode.
+ * Only about the first 128 letters count.
  *
  * @example const byName = indexOf(log, { name: 'title', keys: entry => [[sortKeyOf(entry.title)]] })
  */

@@ -104,7 +104,10 @@ export class OptionReader {
     try {
       return look()
     } catch (error) {
-      this.problem('ERR_OPTIONS', `${name} could not be read: ${reasonOf(error)}`)
+      this.problem(
+        'ERR_OPTIONS',
+        `${name} could not be read: ${reasonOf(error).replace(/\.$/, '')}`
+      )
       return undefined
     }
   }

@@ -119,6 +119,25 @@ test('wrong arguments get an error, and an entry without a text is reported', as
   expect((await notes.entries('7')).unreadable).toMatchObject([{ id: 'a' }])
 })
 
+test('a search refuses the options that it would not follow', async () => {
+  const log = (await startPeer()).collection('log', { of: text() })
+  for (const options of [{ reverse: true }, { limit: 1 }, { orderby: String }, null])
+    expect((await errorOf(() => searchOf(log, note => note, options as never))).code).toBe(
+      'ERR_OPTIONS'
+    )
+  const notes = searchOf(log, note => note)
+  for (const query of [{ prefix: ['a'] }, { and: [{ prefix: ['a'] }] }, { from: ['a'] }, 20])
+    for (const call of ['entries', 'count', 'live'] as const)
+      expect((await errorOf(() => notes[call]('a', query as never))).code).toBe('ERR_OPTIONS')
+})
+
+test('the error for a wrong range ends with one full stop', async () => {
+  const log = (await startPeer()).collection('log', { of: text() })
+  const index = indexOf(log, { keys: note => [[note]] })
+  const { message } = await errorOf(() => index.entries({ prefix: 'a' as never }))
+  expect(message).toMatch(/got a string\.$/)
+})
+
 /** Writes the values on two devices that are apart, and merges the second into the first. */
 async function writtenApart<Value>(
   open: (peer: Peer) => Collection<Value>,
