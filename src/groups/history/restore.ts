@@ -67,7 +67,7 @@ export async function restore(
   if (line.lacksValues === true) throw cannotRestore('Its record lacks the earlier value.')
   const deleted = type === 'deleted' ? record.body : undefined
   const restored = (present: DotStore | undefined, writer: Writer): DotStore =>
-    type === 'deleted'
+    deleted
       ? undeleted(deleted, present, list.nowMs)
       : withEarlierFields(list, line, present, writer)
   try {
@@ -86,11 +86,7 @@ export async function restore(
 /**
  * Returns the CRDT state that the record of a delete has kept, unless the entry is back already.
  */
-function undeleted(
-  deleted: Change | undefined,
-  present: DotStore | undefined,
-  nowMs: number
-): DotStore {
+function undeleted(deleted: Change, present: DotStore | undefined, nowMs: number): DotStore {
   if (present !== undefined) throw new NothingToRestore()
   if (deleted?.state === undefined) throw cannotRestore('Its record lacks the earlier value.')
   if ((deleted.expiresAt ?? Infinity) <= nowMs) throw cannotRestore('Its entry has expired.')

@@ -117,6 +117,34 @@ test('a line is restored again later, and leaves the other fields as they are', 
   await expect(run(past.restore(edit))).rejects.toMatchObject({ code: 'ERR_CONFLICT' })
 })
 
+test('a line of another list, or one that was erased or has expired, restores nothing', async () => {
+  const { ada, run, online, pass } = await family({ keepMs: 60_000 })
+  const { items, past } = await online(ada)
+  const other = items.in('other')
+  const linesOf = async (id: string) => {
+    await run(items.put(id, { ...milk, title: 'PIN 1234' }))
+    await run(items.put(id, { ...milk, isDone: true }))
+    const lines = await run(past.lines({ entry: id }))
+    expect(lines.map(({ type }) => type)).toEqual(['edited', 'added'])
+    return lines
+  }
+  const expectRefused = async (list: typeof items, lines: readonly SignedLine<typeof milk>[]) => {
+    for (const line of lines) {
+      const before = (await run(list.get(line.entry))).value
+      await expect(run(list.history.restore(line))).rejects.toMatchObject({ code: 'ERR_CONFLICT' })
+      expect((await run(list.get(line.entry))).value).toEqual(before)
+    }
+  }
+  await run(other.put('a', milk))
+  await expectRefused(other, await linesOf('a'))
+  const erased = await linesOf('b')
+  await run(past.erase('b'))
+  await expectRefused(items, erased)
+  const expired = await linesOf('c')
+  await pass(120_000)
+  await expectRefused(items, expired)
+})
+
 test('an edit of a text, a map or an object in one piece is confirmed and restored', async () => {
   const { ada, run, online, keep } = await family()
   const { peer } = await online(ada)
