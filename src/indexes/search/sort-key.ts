@@ -19,15 +19,23 @@ const leadingVowel = /([\u0e40-\u0e44\u0ec0-\u0ec4])([\u0e01-\u0e2e\u0e81-\u0eae
 /** The letters that Unicode has encoded behind their alphabet, each with the one that it follows. */
 const predecessors: Readonly<Record<string, string>> = {
   ə: 'e',
+  ә: 'а',
   ґ: 'г',
+  ғ: 'г',
   ђ: 'д',
   є: 'е',
   ѕ: 'з',
   і: 'и',
   ј: 'й',
+  қ: 'к',
   љ: 'л',
   њ: 'н',
+  ң: 'н',
+  ө: 'о',
   ћ: 'т',
+  ү: 'у',
+  ұ: 'у',
+  һ: 'х',
   џ: 'ч',
   // The Persian peh, tcheh, jeh and gaf.
   '\u067e': '\u0628',

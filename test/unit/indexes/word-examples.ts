@@ -123,6 +123,13 @@ export const examples: readonly Example[] = [
     ['03012345678', '030 1234', '5678', '03'],
     ['5678-1234', '678']
   ],
+  ...['(555) 123-4567', '(555)123-4567', '555.123.4567'].map((number): Example => [
+    `the telephone number ${number}`,
+    `call ${number}`,
+    ['5551234567', '555-123-4567', '555 123 4567', '555.123.4567', '(555) 123-4567'],
+    ['555-4567', '123-555']
+  ]),
+  ['an amount that is no telephone number', '12500.50', ['12500'], ['1250050']],
   [
     'units and codes',
     '120ml B12 m² 10³',
@@ -147,6 +154,8 @@ export const examples: readonly Example[] = [
     ['ail', 'e-milk', 'mailwi']
   ],
   ['no hyphens', 'email, oat milk', ['e-mail', 'oat-milk'], ['mail']],
+  ['a letter after a digit', '3D printer, 4K TV', ['3d-printer', '4K-TV'], ['3d-scanner']],
+  ['the same with a hyphen', '3D-Drucker', ['3d-drucker', '3d drucker', '3ddrucker'], ['2d']],
   ['dashes', 'tea—milk', ['tea', 'milk'], ['team']],
   [
     'abbreviations',
@@ -167,6 +176,35 @@ export const examples: readonly Example[] = [
     'O’Brien',
     ["o'brien", 'obrien', 'brien', 'o´brien', 'o`brien', 'oʼbrien'],
     ['rien']
+  ],
+  [
+    'signs that people type as an apostrophe',
+    'ʿAli Qurʾan Gorʹkij O′Hara O‛Neil',
+    ['ali', 'quran', "qur'an", 'gorkij', "o'hara", 'oneil'],
+    ['li']
+  ],
+  ['a trade mark', 'Acme™Pro', ['acme', 'pro', 'acme™', 'Acme™Pro'], ['acmet']],
+  ['Catalan', 'COL·LEGI, tea·milk', ['collegi', 'col·legi', 'coŀlegi', 'col.legi'], ['team']],
+  ['Hausa', 'Ɗan ɓera ƙasa ƴaƴa', ['dan', 'bera', 'kasa', 'yaya', 'ƙasa'], ['asa']],
+  ['Armenian', 'Ինչո՞ւ Երևան', ['ինչու', 'ԵՐԵՎԱՆ', 'Երեւան', 'երևան'], ['ւ']],
+  ...['അവൻ', 'അവന്\u200d'].map((word): Example => [
+    `Malayalam in ${word.length} characters`,
+    word,
+    ['അവൻ', 'അവന്\u200d', 'അവന'],
+    ['അവൾ']
+  ]),
+  ['Bengali', 'হঠাত্\u200d', ['হঠাৎ'], ['ঠাৎ']],
+  [
+    'Thai and Lao in the order of their spelling',
+    'แมว น้ำ ที่ ແມວ ນ້ຳ',
+    ['\u0e40\u0e40มว', 'น\u0e4d\u0e49า', 'ท\u0e48\u0e35', '\u0ec0\u0ec0ມວ', 'ນ\u0ecd\u0ec9າ'],
+    ['เมว', 'นำ', 'ที้']
+  ],
+  [
+    'Thai that only looks the same',
+    '\u0e40\u0e40มว น\u0e4d\u0e49า ท\u0e48\u0e35',
+    ['แมว', 'น้ำ', 'ที่'],
+    ['เมว']
   ],
   [
     'umlauts',

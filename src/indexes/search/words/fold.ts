@@ -15,19 +15,21 @@ import {
 const nonAscii = /[^\0-\x7f]/
 const otherDigits = new RegExp(`(?!\\d)[${digits}]`, 'gu')
 /**
- * Where a space belongs. NFKD would turn 1½ into 11⁄2, and 10³ into 103. A zero-width space ends a
- * word, but not in a script without spaces, where a query must match the letters on both its sides.
+ * Where a space belongs. NFKD would turn 1½ into 11⁄2, 10³ into 103, and Acme™ into AcmeTM. A
+ * zero-width space ends a word, but not in a script without spaces, where a query must match the
+ * letters on both its sides.
  */
 const gaps = new RegExp(
-  `(?=[¼-¾⅐-⅟])|(?<=\\d)(?=[²³¹⁰-₉①-⒛])|\\u200b(?![${unspacedLetters}])`,
+  `(?=[¼-¾⅐-⅟™℠])|(?<=[™℠])|(?<=\\d)(?=[²³¹⁰-₉①-⒛])|\\u200b(?![${unspacedLetters}])`,
   'gu'
 )
 /**
- * Persian joins the parts of a word with U+200C, as French does with an apostrophe. Hebrew has two
- * signs for abbreviations, and people type a quotation mark for one of them.
+ * Persian joins the parts of a word with U+200C, and Catalan with the dot of l·l, as French does with
+ * an apostrophe. Hebrew has two signs for abbreviations, and people type a quotation mark for one of
+ * them. Unicode counts the signs in ʿAli and Gorʹkij as letters, but no keyboard has them.
  */
 const apostrophes =
-  /[‘’ʻʼ´`\u1fef\u1ffd\u05f3\u05f4]|(?<=[\u0620-\u06ff])\u200c|(?<=[\u05d0-\u05ea])"(?=[\u05d0-\u05ea])/g
+  /[‘’‛′ʹʻ-ʿ´`\u1fef\u1ffd\u05f3\u05f4]|(?<=l)·(?=l)|(?<=[\u0620-\u06ff])\u200c|(?<=[\u05d0-\u05ea])"(?=[\u05d0-\u05ea])/g
 /** A dash separates words, but after a digit it is what people type as a hyphen. */
 const hyphens = /[\u2010\u2011\u05be]|(?<=\d)[‒–−]/g
 /** A joiner before a symbol makes one emoji of two, and tags spell the flag of Wales. */
@@ -45,14 +47,15 @@ const settledRun = new RegExp(`[^${unsettled}]+`, 'gu')
 
 /**
  * The marks that people leave out when they type: the accents of Latin, Greek and Cyrillic, the
- * vowel points of Hebrew and Arabic, and the nukta of Devanagari. Other marks spell another word, as
- * the vowels of Hindi, the tones of Thai and the dakuten of Japanese do, so they stay. So do those
- * of й and ≠, and of the letters in `spellings`.
+ * vowel points of Hebrew and Arabic, the nukta of Devanagari, and the question mark and its like that
+ * Armenian writes inside a word. Other marks spell another word, as the vowels of Hindi, the tones of
+ * Thai and the dakuten of Japanese do, so they stay. So do those of й and ≠, and of the letters in
+ * `spellings`.
  */
 const accents = new RegExp(
   '(?!(?<=[aouAOU])\\u0308|(?<=[aA])\\u030a|(?<=[иИ])\\u0306|(?<=[<=>←-⋿])\\u0338)' +
     '[\\u0300-\\u036f\\u1ab0-\\u1aff\\u1dc0-\\u1dff\\u20d0-\\u20ff\\ufe20-\\ufe2f' +
-    '\\u0591-\\u05bd\\u05bf\\u05c1\\u05c2\\u05c4\\u05c5\\u05c7' +
+    '\\u055b\\u055c\\u055e\\u0591-\\u05bd\\u05bf\\u05c1\\u05c2\\u05c4\\u05c5\\u05c7' +
     '\\u0610-\\u061a\\u0640\\u064b-\\u065f\\u0670\\u06d6-\\u06ed\\u093c]',
   'g'
 )
@@ -60,16 +63,22 @@ const accents = new RegExp(
 /** Characters that Unicode does not decompose, and those that have a second form. */
 const plainForms: Readonly<Record<string, string>> = {
   æ: 'ae',
+  ɓ: 'b',
   đ: 'd',
+  ɗ: 'd',
   ð: 'd',
   ħ: 'h',
+  ƙ: 'k',
   ł: 'l',
   ŋ: 'n',
   ø: 'ö',
   œ: 'oe',
   ŧ: 't',
   þ: 'th',
+  ƴ: 'y',
   ς: 'σ',
+  // NFKD makes եւ of the Armenian և, whose capitals are ԵՎ.
+  եւ: 'եվ',
   '⁄': '/',
   // The final forms of Hebrew, since a word that is being typed ends anywhere.
   '\u05da': '\u05db',
@@ -90,9 +99,26 @@ const plainForms: Readonly<Record<string, string>> = {
   '\u066c': ',',
   '\u066a': '%',
   // Hindi writes a nasal vowel with chandrabindu or with anusvara.
-  '\u0901': '\u0902'
+  '\u0901': '\u0902',
+  // The khanda ta of Bengali and the chillus of Malayalam are also written as a letter and a virama.
+  '\u09ce': '\u09a4\u09cd',
+  '\u0d7a': '\u0d23\u0d4d',
+  '\u0d7b': '\u0d28\u0d4d',
+  '\u0d7c': '\u0d30\u0d4d',
+  '\u0d7d': '\u0d32\u0d4d',
+  '\u0d7e': '\u0d33\u0d4d',
+  '\u0d7f': '\u0d15\u0d4d',
+  // In Thai and Lao, the vowel e typed twice looks like the vowel ae.
+  '\u0e40\u0e40': '\u0e41',
+  '\u0ec0\u0ec0': '\u0ec1'
 }
 const otherForms = new RegExp(Object.keys(plainForms).join('|'), 'g')
+/**
+ * Thai and Lao spell a tone mark after the vowel above a letter, but before the ring of the vowel am.
+ * The other order looks the same, as in น้ำ, and normalization leaves it as it is.
+ */
+const swappedMarks =
+  /[\u0e48-\u0e4b\u0ec8-\u0ecb][\u0e31\u0e34-\u0e37\u0eb1\u0eb4-\u0eb7\u0ebb]|[\u0e4d\u0ecd][\u0e48-\u0e4b\u0ec8-\u0ecb](?=[\u0e32\u0eb2])/g
 const katakana = /[ァ-ヶヽヾ]/g
 const katakanaOffset = 0x60
 
@@ -121,6 +147,7 @@ function foldSettled(text: string): string {
     // NFKD has made new ones, as of ŉ.
     .replace(apostrophes, "'")
     .replace(otherForms, form => plainForms[form] ?? form)
+    .replace(swappedMarks, pair => pair.charAt(1) + pair.charAt(0))
     .replace(katakana, kana => String.fromCharCode(kana.charCodeAt(0) - katakanaOffset))
     .normalize('NFC')
 }

@@ -17,11 +17,12 @@ const parts = String.raw`(?:[-/:.,']\d+)*`
 const start =
   /(?<!\d[.,'])\d+(?:(?:,\d\d){1,3},\d{3})?(?:[.,']\d{3})*(?:[.,]\d{1,3})?(?![.,']?\d)|\d+/g
 const asWritten = new RegExp(String.raw`^\d+${parts}`)
-/** Digits in groups, which people separate by any sign: 1,250 and 1 250, or 555-1234. */
-const grouped = /^\d+(?=[-.,' ]\d{3})(?:[-/:.,']\d+| \d{3,})*/
+/** Digits in groups, which people separate by any sign: 1,250 and 1 250, or (555) 123-4567. */
+const grouped = /^(?:\d{3,}\) ?\d{3,}|\d+(?=[-.,' ]\d{3}))(?:[-/:.,']\d+| \d{3,})*/
 const thousands =
   /^(?<whole>[1-9]\d{3,14}|[1-9]\d{0,2}(?:(?:,\d\d)+,\d{3}|([.,' ])\d{3}(?:\2\d{3})*))(?!\d)(?<decimals>[.,]\d+)?/
-const telephone = /^(?=(?:\D{0,2}\d){7})\d\d+(?:(?:[-/ ]|\) ?)\d\d+)+/
+/** A number with one point is an amount, and 555.123.4567 has two. */
+const telephone = /^(?=(?:\D{0,2}\d){7})\d\d+(?:(?:(?:[-/ ]|\) ?)\d\d+)+|(?:\.\d\d+){2,})/
 const dateOrTime =
   /^(?:\d{1,4}([-/])\d\d?(?:\1\d+)?|\d{1,4}\.\d\d?\.\d+|\d\d?:\d\d(?::\d\d)?)(?!\d)/
 
@@ -49,7 +50,7 @@ const keyOf = (number: string): string =>
   `${number.replace(/\D/g, sign => (sign === ':' ? ' :' : '-/'.includes(sign) ? ' -' : ' .'))} `
 
 /** It begins with a comma, which only a grouped query does too. So 1.5 does not find 1500. */
-const keyOfGroups = (number: string): string => `,${number.replace(/\D/g, ' ')} `
+const keyOfGroups = (number: string): string => `,${number.replace(/\D+/g, ' ')} `
 
 function keyOfDate([, ...found]: RegExpExecArray): string {
   const yearFirst = found[0] === undefined ? found.slice(3).reverse() : found.slice(0, 3)

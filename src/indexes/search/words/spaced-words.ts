@@ -10,10 +10,11 @@ const nextPart = `[${letters}\\d]${rest}`
 const wordOfText = new RegExp(`[${letters}]${rest}(?=((?:['&._-]${nextPart}){0,8}))`, 'gu')
 /**
  * In a query, a hyphen separates words, so that "oat-milk" finds "oat milk". But a single letter
- * would say too little by itself, so "e-mail" and "R&D" are one word each.
+ * would say too little by itself, so "e-mail" and "R&D" are one word each. The D of
+ * "3D-printer" is no single letter.
  */
 const wordOfQuery = new RegExp(
-  `[${letters}](?:[&-](?=[${letters}\\d]))?${rest}(?:'${nextPart}){0,7}`,
+  `[${letters}](?:(?<!\\d.)[&-](?=[${letters}\\d]))?${rest}(?:'${nextPart}){0,7}`,
   'gu'
 )
 const joiners = /['&._-]/g
