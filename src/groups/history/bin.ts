@@ -5,8 +5,6 @@
  * another list. The bin must not offer her delete, or a restore would double the milk. So the record
  * of a restore, of a move and of a new entry under an old id names the deletes that it *ends*.
  */
-import { isStoreError } from '../../dynamo/core/errors.ts'
-import { entryKey } from '../../store/peer/collections/collection-reads.ts'
 import { fetchesAtOnceMax, inGroups, type Reader } from './reader.ts'
 import type { Verified } from './record.ts'
 import type { RecordedList, RecordSource } from './recorded-list.ts'
@@ -22,8 +20,12 @@ export interface Bin {
   readonly existing: readonly string[]
 }
 
-export async function readBin(reader: Reader, kept: RecordedList, limit: number): Promise<Bin> {
-  const list = kept.skippingEmptyLists()
+export async function readBin(
+  reader: Reader,
+  kept: RecordedList,
+  limit: number,
+  list: RecordSource = kept.skippingEmptyLists()
+): Promise<Bin> {
   const deletes: Verified[] = []
   const existing: string[] = []
   const decided = new Set<string>()
@@ -87,14 +89,8 @@ async function newestRecords(
   return records
 }
 
-async function isDeleted({ peer, name }: RecordSource, entry: string): Promise<boolean> {
-  try {
-    const { siblings } = await peer.get(entryKey(name, entry), { r: 1 })
-    // A move through a collection without a history leaves no record, but marks its tombstone.
-    return siblings.every(({ value, isMove }) => value === undefined && isMove !== true)
-  } catch (error) {
-    // A record may name an id that no key can hold, and a newcomer may not have the entry yet.
-    if (isStoreError(error) && /^ERR_(KEY_|NOT_KNOWN_YET)/.test(error.code)) return false
-    throw error
-  }
+async function isDeleted(list: RecordSource, entry: string): Promise<boolean> {
+  const found = await list.get(list.name, entry)
+  // A move through a collection without a history leaves no record, but marks its tombstone.
+  return found?.siblings.every(({ value, isMove }) => value === undefined && !isMove) ?? false
 }

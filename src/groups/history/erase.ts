@@ -10,7 +10,6 @@ import { entryPrefixOne } from './earlier-releases/format-one.ts'
 import { endOf, inGroups, type Reader } from './reader.ts'
 import { prefixOf, timePrefixOf } from './record.ts'
 import type { RecordSource } from './recorded-list.ts'
-import { getItem } from './stored-records.ts'
 
 const pageMax = { items: 100, bytes: 2 ** 20 } as const
 /** An erasure follows an entry back through this many moves. */
@@ -119,7 +118,7 @@ export class Erasure {
 
 async function areErased(list: RecordSource, items: readonly string[]): Promise<boolean> {
   const isErased = async (item: string): Promise<boolean> => {
-    const { siblings = [] } = (await getItem(list, recordListOf(list.name, 'entry'), item)) ?? {}
+    const { siblings = [] } = (await list.get(recordListOf(list.name, 'entry'), item)) ?? {}
     return siblings.length > 0 && !siblings.some(({ value }) => value)
   }
   for await (const group of inGroups(items))
@@ -132,7 +131,7 @@ async function storedItem(
   recordList: string,
   item: string
 ): Promise<StoredItem | undefined> {
-  const found = await getItem(list, recordList, item)
+  const found = await list.get(recordList, item)
   if (found === undefined || found.values.length === 0) return undefined
   return { key: [recordList, item], siblings: found.siblings, context: found.context }
 }

@@ -246,8 +246,9 @@ export class GroupHistory implements GroupHistoryCalls {
     const first = await list.range(recordListOf(list.name, 'bin'), { limit: 1 })
     if (!first.isWhole) throw notWhole()
     const erasePage = async (erasure: Erasure): Promise<number> => {
-      const { deletes } = await readBin(reader, list, binPageMax)
-      const [source, slice] = [list.skippingEmptyLists(), list.newTimeSlice()]
+      const source = list.forErasure()
+      const { deletes } = await readBin(reader, list, binPageMax, source)
+      const slice = list.newTimeSlice()
       for await (const group of inGroups(deletes)) {
         await slice.pauseIfOver()
         await Promise.all(group.map(({ body }) => erasure.erase(source, body.entry)))

@@ -5,11 +5,12 @@
  * read and write an entry's raw CRDT state (a `DotStore`), and encrypt its *records* of changes
  * with the collection's keys. This class is the only one here that reaches into the store for that.
  */
-import { StoreError } from '../../dynamo/core/errors.ts'
+import { isStoreError, StoreError } from '../../dynamo/core/errors.ts'
 import type { DataTypeCollection, DataTypeCollectionOptions } from '../../store/api/collections.ts'
 import type { DataType } from '../../store/api/data-types.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type {
+  GetResult,
   PutResult,
   RangeOptions,
   RangeResult,
@@ -45,7 +46,7 @@ const busyDiskMs = 60_000
 /** What a reader needs of a list, to fetch and decrypt its records. */
 export type RecordSource = Pick<
   RecordedList,
-  'peer' | 'name' | 'keepMs' | 'nowMs' | 'openRecord' | 'range' | 'sourceOf'
+  'peer' | 'name' | 'keepMs' | 'nowMs' | 'openRecord' | 'get' | 'range' | 'sourceOf'
 >
 
 export class RecordedList {
@@ -104,9 +105,13 @@ export class RecordedList {
 
   /** Another list, such as one that an entry has come from. Its records are opened by these keys. */
   readonly sourceOf = (name: string): RecordSource => {
-    const { peer, keepMs, nowMs, openRecord, range, sourceOf } = this
-    return { peer, name, keepMs, nowMs, openRecord, range, sourceOf }
+    const { peer, keepMs, nowMs, openRecord, get, range, sourceOf } = this
+    return { peer, name, keepMs, nowMs, openRecord, get, range, sourceOf }
   }
+
+  /** Resolves to `undefined` if no key can have this name, or a newcomer does not know it yet. */
+  readonly get = (list: string, item: string): Promise<GetResult | undefined> =>
+    this.#get(list, item, /^ERR_(KEY_|NOT_KNOWN_YET)/)
 
   readonly range = (recordList: string, options: RangeOptions): Promise<RangeResult> =>
     this.peer.range(recordList, { ...options, r: 1 })
@@ -126,6 +131,12 @@ export class RecordedList {
       return this.range(recordList, { ...options, timeoutMs: busyDiskMs })
     }
     return { ...this.sourceOf(this.name), range }
+  }
+
+  /** An erasure must not pass over what it could not read, so here such a read rejects. */
+  forErasure(): RecordSource {
+    const get: RecordSource['get'] = (list, item) => this.#get(list, item, /^ERR_KEY_/, busyDiskMs)
+    return { ...this.skippingEmptyLists(), get }
   }
 
   newTimeSlice(): TimeSlice {
@@ -199,6 +210,20 @@ export class RecordedList {
   /** Wraps bytes as a sibling, which is the form that a collection decodes. */
   siblingOf(value: Uint8Array): SiblingInfo {
     return this.#internals.editor.sibling(value, [])
+  }
+
+  async #get(
+    list: string,
+    item: string,
+    codesOfAbsence: RegExp,
+    timeoutMs?: number
+  ): Promise<GetResult | undefined> {
+    try {
+      return await this.peer.get(entryKey(list, item), { r: 1, timeoutMs })
+    } catch (error) {
+      if (isStoreError(error) && codesOfAbsence.test(error.code)) return undefined
+      throw error
+    }
   }
 
   #recordFormat(recordList: string, item: string): Format<Uint8Array> {

@@ -88,7 +88,7 @@ export async function restore(
  */
 function undeleted(deleted: Change, present: DotStore | undefined, nowMs: number): DotStore {
   if (present !== undefined) throw new NothingToRestore()
-  if (deleted?.state === undefined) throw cannotRestore('Its record lacks the earlier value.')
+  if (deleted.state === undefined) throw cannotRestore('Its record lacks the earlier value.')
   if ((deleted.expiresAt ?? Infinity) <= nowMs) throw cannotRestore('Its entry has expired.')
   return decodeStoreText(deleted.state)
 }

@@ -7,8 +7,7 @@
  */
 import { concatBytes } from '../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
-import { isStoreError } from '../../dynamo/core/errors.ts'
-import type { GetResult, SiblingInfo } from '../../store/api/requests.ts'
+import type { SiblingInfo } from '../../store/api/requests.ts'
 import { recordListOf } from '../../store/support/history-lists.ts'
 import type { GroupSigning } from '../people/cards/signing.ts'
 import { verifyRecordOne } from './earlier-releases/format-one.ts'
@@ -17,18 +16,6 @@ import { decodeBody, firstPartOf, fitsId, idInItem, prefixOf, type Verified } fr
 import type { RecordSource } from './recorded-list.ts'
 
 type Siblings = readonly SiblingInfo[]
-
-/** Resolves to `undefined` if the key cannot exist, or a newcomer does not know it yet. */
-export function getItem(
-  { peer }: RecordSource,
-  recordList: string,
-  item: string
-): Promise<GetResult | undefined> {
-  return peer.get([recordList, item], { r: 1 }).catch((error: unknown) => {
-    if (isStoreError(error) && /^ERR_(KEY_|NOT_KNOWN_YET)/.test(error.code)) return undefined
-    throw error
-  })
-}
 
 export class StoredRecords {
   readonly #signing: GroupSigning
@@ -111,7 +98,7 @@ async function valuesOf(
   item: string,
   read?: Siblings
 ): Promise<readonly { readonly bytes: Uint8Array; readonly expiresAt: number }[]> {
-  const siblings = read ?? (await getItem(list, recordList, item))?.siblings ?? []
+  const siblings = read ?? (await list.get(recordList, item))?.siblings ?? []
   return siblings.flatMap(({ value, expiresAt = Infinity }) => {
     const bytes = value && list.openRecord(recordList, item, value)
     return bytes === undefined ? [] : [{ bytes, expiresAt }]
