@@ -110,12 +110,12 @@ async function askAsThief(stage: RolesStage, { person, stolen: [phone] }: Theft)
 /** The victim calls `lockOut`. After a crash he calls it again, unless his page shows that it has begun. */
 async function startLockout(stage: RolesStage, { person, rescuer }: Theft): Promise<void> {
   const { world } = stage
-  const earlierCode = lockoutCodeAt(rescuer)
+  const [earlierCode, earlierId] = [lockoutCodeAt(rescuer), idOf(rescuer)]
   if (await stage.finishOrCrash(rescuer.person.lockOut(), 'a lockout', person)) return
   await world.visit(rescuer)
   const code = lockoutCodeAt(rescuer)
   const showsNewCode = code !== undefined && code !== earlierCode
-  const hasNewId = !person.ids.includes(idOf(rescuer))
+  const hasNewId = idOf(rescuer) !== earlierId
   if (!showsNewCode && !hasNewId) await world.settled(rescuer.person.lockOut())
 }
 
