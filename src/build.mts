@@ -32,6 +32,8 @@ chmodSync('dist/cli/main.js', 0o755)
 cpSync('src/dynamo/protocol/wire/wire.proto', 'dist/dynamo/protocol/wire/wire.proto')
 for (const file of globSync('dist/adapters/**/*.{js,d.ts}')) renameNativeImports(file)
 copy('classic-level', levelFiles)
+// Node.js 26 has no build for 32-bit Windows.
+rmSync('dist/carried/classic-level/prebuilds/win32-ia32', { recursive: true })
 for (const file of ['dist/carried/webrtc.js', 'dist/carried/webrtc.d.ts'])
   writeFileSync(file, "export * from '@libp2p/webrtc'\n")
 correctLevelTypes()
