@@ -23,7 +23,8 @@ export async function storedItems(
   signer: Signer
 ): Promise<readonly Item[]> {
   const { at, sequence = 0, type } = change
-  const entry = change.entry === 'tea' || format === 2 ? String(change.entry as unknown) : 'milk'
+  const given: unknown = change.entry
+  const entry = given === 'tea' || format === 2 ? String(given) : 'milk'
   const listOf = (order: RecordOrder) => recordListOf('items', order, format)
   const body = utf8(JSON.stringify({ ...change, sequence, user: signer.id }))
   if (format === 1) {
