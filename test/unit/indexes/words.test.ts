@@ -15,6 +15,12 @@ test.for(examples)('%s', ([, text, found, missed]) => {
   expect(missed.filter(query => finds(query, text))).toEqual([])
 })
 
+test("a word is found with its article l' and without it, but a name keeps its D'", () => {
+  for (const text of ['l’école, l’hôtel', 'école, hôtel'])
+    expect(['école', "l'école", 'L’Hôt'].filter(query => !finds(query, text))).toEqual([])
+  expect([finds("l'eau", 'l’école'), finds("D'Angelo", 'Angelo')]).toEqual([false, false])
+})
+
 test('every part of a text without spaces finds it, also where letters repeat', () => {
   const letters = Array.from('哈哈哈哈哈哈哈哈哈哈𠮷野家的牛肉饭很好吃哈哈')
   const parts = letters.flatMap((_, from) =>

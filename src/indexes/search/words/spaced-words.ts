@@ -36,7 +36,11 @@ const proclitics = [
   /^\u05d5?(?:\u05db?\u05e9)?[\u05d1\u05db\u05dc\u05de](?=...)/,
   /^\u05d5?(?:\u05db?\u05e9)?[\u05d1\u05db\u05dc\u05de]?\u05d4(?=...)/
 ]
-const arabicArticle = /^\u0627\u0644(?=...)/
+/**
+ * A query drops the article of Arabic, and the l' of French, Italian and Catalan. A text has a key
+ * without it. Other elisions stay, since D'Angelo is not Angelo.
+ */
+const article = /^\u0627\u0644(?=...)|^l'(?=[aehiouy])/
 
 /**
  * A word has a key for each way to type it. "E-Müll" has "emull", "emuell", "mull" and "muell".
@@ -60,6 +64,6 @@ function spellingsOf(word: string): readonly string[] {
 
 export function prefixesOfWords(query: string): readonly string[] {
   return [...(query.match(wordOfQuery) ?? []), ...(query.match(hashtagOrMention) ?? [])].map(word =>
-    withoutUmlauts(word).replace(joiners, '').replace(arabicArticle, '')
+    withoutUmlauts(word).replace(article, '').replace(joiners, '')
   )
 }
