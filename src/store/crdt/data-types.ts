@@ -97,6 +97,13 @@ function registerOf<Value>(
   expected: string,
   fits: (value: unknown) => boolean
 ): DataType<Value> {
+  try {
+    structuredClone(fallback)
+  } catch (cause) {
+    throw new StoreError('ERR_OPTIONS', 'A fallback must be plain JSON, as in register(null).', {
+      cause
+    })
+  }
   const read = (node: DotNode, hidden?: HiddenValue[]): Value => {
     const stored = latest(childOf(node, REGISTER_NODE).values)
     const value = stored && jsonOf(stored)
