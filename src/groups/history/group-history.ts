@@ -205,7 +205,7 @@ export class GroupHistory implements GroupHistoryCalls {
       restore: async line => restore(reader(), list, line, recorded),
       erase: async id => {
         const entry = checkedId(id)
-        await this.#erasing(list, erasure => erasure.erase(list, entry))
+        await this.#erasing(list, erasure => erasure.erase(list.forErasure(), entry))
       },
       emptyBin: async (only?: unknown) => {
         // There is no undo, so `emptyBin('milk')` must not erase the rest of the bin.

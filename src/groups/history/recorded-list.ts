@@ -136,7 +136,14 @@ export class RecordedList {
   /** An erasure must not pass over what it could not read, so here such a read rejects. */
   forErasure(): RecordSource {
     const get: RecordSource['get'] = (list, item) => this.#get(list, item, /^ERR_KEY_/, busyDiskMs)
-    return { ...this.skippingEmptyLists(), get }
+    const { range } = this.skippingEmptyLists()
+    const sourceOf = (name: string): RecordSource => ({
+      ...this.sourceOf(name),
+      get,
+      range,
+      sourceOf
+    })
+    return sourceOf(this.name)
   }
 
   newTimeSlice(): TimeSlice {
