@@ -127,6 +127,27 @@ test('an erasure follows the moves of its entry, and spares a later entry under 
   expect(told(await run(past.lines()))).toEqual(['Ada added note'])
 })
 
+test('a splice that has crossed an erasure lacks its values, and later ones have theirs', async () => {
+  const { ada, ben, run, online, offline, leave, gather } = await family()
+  const titles = [0, 1, 2].map(at => 'x '.repeat(5000) + sentence(at))
+  const write = ({ items }: Awaited<ReturnType<typeof online>>, at: number) =>
+    run(items.put('diary', { ...milk, title: titles[at] ?? '' }))
+  await write(await online(ada), 0)
+  await leave(ada)
+  await leave(ben)
+  await write(await offline(ben), 1)
+  await run((await offline(ada)).past.erase('diary'))
+  await gather(ada, ben, ada)
+  const page = await online(ada)
+  expect((await run(page.items.get('diary'))).value?.title).toBe(titles[1])
+  await write(page, 2)
+  const [later, crossed = expect.unreachable()] = await run(page.past.lines())
+  expect(crossed).toMatchObject({ type: 'edited', fields: ['title'], lacksValues: true })
+  expect([crossed.before, crossed.after]).toEqual([undefined, undefined])
+  await expect(run(page.past.restore(crossed))).rejects.toThrow(/lacks the earlier value/)
+  expect([later?.before?.title, later?.after?.title]).toEqual(titles.slice(1))
+})
+
 test('emptying the bin erases the deleted entries, and no others', async () => {
   const { ada, run, offline, told } = await family()
   const { peer, items, past } = await offline(ada)
