@@ -66,15 +66,17 @@ export function liveQuery<Value, State extends { readonly isWhole: boolean }>(
     // An unsettled index may be outdated. At the start its rows are better than nothing. But once
     // Ada has seen a settled result, a restart of the index must not show her an older one. So the
     // shown result then stays until the index has settled again (`mayBeStepBack`). The exception is
-    // an index that is not whole: its partial results are shown while it is being built.
+    // a feed that sends the entire list anew: its partial results are shown while it does.
     let hasSettled = false
     while (!signal.aborted && !stopped.aborted) {
       woken = new AbortController()
       let sleepMs = sleepMsMax
       try {
+        const wasRecovering = running.isRecovering
         const { changesAt = Infinity, ...state } = await query(running, read, shown)
-        const { isSettled, isWhole, error } = running
-        const mayBeStepBack = hasSettled && !isSettled && isWhole
+        const { isSettled, isWhole, isRecovering, error } = running
+        const mayBeStepBack =
+          hasSettled && (wasRecovering || isRecovering || (!isSettled && isWhole))
         if (error !== undefined) show({ ...shown, error })
         else if (!mayBeStepBack)
           show({ ...(state as unknown as State), isKnown: true, error: undefined })

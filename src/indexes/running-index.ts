@@ -79,6 +79,8 @@ export class RunningIndex<Value> implements ListListener {
   isCurrent = false
   /** True once the index has all that the device can know now. Until then it may be outdated. */
   isSettled = false
+  /** True from the loss of the stored rows, as after an erasure, until the index has settled again. */
+  isRecovering = false
   /**
    * Rises at each restart, and when the feed begins anew. A query that has run across that may have
    * seen outdated rows.
@@ -203,9 +205,9 @@ export class RunningIndex<Value> implements ListListener {
   }
 
   /**
-   * Runs `work` on the stored index, under the mutex. If another tab has committed first, the
-   * stored index is loaded again. If the disk fails, it is replaced by one in memory. In both cases
-   * a new round begins, and `work` runs again.
+   * Runs `work` on the stored index, under the mutex. If another tab has committed first, or an
+   * erasure has deleted the stored index, that is loaded again. If the disk fails, it is replaced
+   * by one in memory. In both cases a new round begins, and `work` runs again.
    *
    * The other tab's open function may differ from this one. So an index of an open function leaves
    * the disk to that tab, and goes on in memory.
@@ -226,6 +228,7 @@ export class RunningIndex<Value> implements ListListener {
           if (!(error instanceof Superseded)) this.#fallBackToMemory(error)
           else if (this.#isOpen) this.#records = memoryRecords()
           this.#stored = undefined
+          this.isRecovering = true
           this.overlay.forgetReports()
           this.restart()
           this.#notify('all')
@@ -373,6 +376,7 @@ export class RunningIndex<Value> implements ListListener {
     }
     if (signal.aborted) return
     this.isSettled = true
+    this.isRecovering = false
     this.error = undefined
     this.#notify([])
   }

@@ -17,7 +17,7 @@ import type { Span } from './key-order.ts'
 const pageCharactersMax = 32_768
 const cachedPagesMax = 64
 
-/** Another tab has committed, so this tab's copy of the head is outdated. */
+/** Another tab has committed, or the records were deleted, so this tab's copy of the head is outdated. */
 export class Superseded extends Error {}
 
 interface Head<State> {

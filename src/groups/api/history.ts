@@ -154,8 +154,8 @@ export interface SignedHistory<Value> {
    * It works offline and in a full mailbox. It does not reach the records of a friend that this
    * device has not received, or a backup. It fails with `ERR_NOT_KNOWN_YET` before the first sync.
    *
-   * An index or a search keeps an entry's earlier keys on a device's disk until it is next used
-   * there. After 30 days without use, the use of another index deletes it.
+   * An index or a search may have the entry's words. So each device that learns of an erasure
+   * deletes all stored indexes of the group, and builds each anew when it next needs it.
    *
    * @example await groups.history.keep(items).history.erase('milk')
    */

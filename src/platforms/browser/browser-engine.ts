@@ -32,6 +32,7 @@ import { startPeer } from '../../store/peer/service/start.ts'
 import type { CheckedPeerOptions } from '../../store/engine/input/options.ts'
 import type { OtherTabs, Platform } from '../../store/engine/runtime/platform.ts'
 import { lead, type Leader, type Term } from '../../store/peer/tabs/leader.ts'
+import { clearIndexes } from './clear-indexes.ts'
 import { pageParts, type EngineParts, type PageParts } from './page-platform.ts'
 import type * as MemberTransports from '../../adapters/libp2p/member-transports.browser.ts'
 import type { MemberCode, PeerPlatform } from '../../store/peer/service/member-code.ts'
@@ -50,7 +51,7 @@ function browserPlatform(
   clock?: ReturnType<typeof workerClock>
 ): PeerPlatform {
   const page = pageParts(clock)
-  return { ...page, ...engineParts(page, loadMember), offeredBytes, nextTask }
+  return { ...page, ...engineParts(page, loadMember), offeredBytes, clearIndexes, nextTask }
 }
 
 /** Some private windows and web views give no estimate. */
@@ -188,6 +189,7 @@ export async function fetchWhatMayBeNeeded(
 }
 
 export { loadReunion }
+export * from './shared-modules.ts'
 
 /** Runs a peer for this tab alone. */
 export async function ownPeer(loadMember: LoadMember, options: PeerOptions): Promise<Peer> {

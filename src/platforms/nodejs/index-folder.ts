@@ -13,19 +13,36 @@ import type { IndexRecords } from '../../store/extension/index-records.ts'
 import { Mutex } from '../../store/support/mutex.ts'
 
 /**
+ * An app may keep files of its own in the storage's folder. The name begins with `dynamesh`, so that
+ * `erase` does not delete a folder of the app.
+ */
+const folderIn = (storageFolder: string): string => join(resolve(storageFolder), 'dynamesh-indexes')
+
+/**
+ * The folder is deleted synchronously, because nothing awaits an event listener, and the indexes
+ * must be gone when `peer.forget()` resolves.
+ */
+const erase = (folder: string): void =>
+  rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
+
+/** By its folder, the function that closes and erases each LevelDB that a peer is using. */
+const erasersInUse = new Map<string, () => Promise<void>>()
+
+/** Deletes the files, because a LevelDB keeps the bytes of a deleted record until it compacts. */
+export async function clearIndexes(location: string): Promise<void> {
+  const folder = folderIn(location)
+  await (erasersInUse.get(folder)?.() ?? erase(folder))
+}
+
+/**
  * Lets the peer keep its indexes in a subfolder of its storage. That subfolder is deleted with the
  * peer's data, whether or not this run has used it.
  */
 export function keepIndexesIn(storageFolder: string, peer: Peer): void {
-  // An app may keep files of its own in the storage's folder. The name begins with `dynamesh`, so
-  // that `erase` does not delete a folder of the app.
-  const folder = join(resolve(storageFolder), 'dynamesh-indexes')
-  // The folder is deleted synchronously, because nothing awaits an event listener, and the indexes
-  // must be gone when `peer.forget()` resolves.
-  const erase = (): void => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })
+  const folder = folderIn(storageFolder)
   // If the storage was empty at this start, any indexes in the folder describe data that is gone.
-  if (peer.status().startedEmpty !== undefined) erase()
-  peer.addEventListener('storage:forgotten', erase)
+  if (peer.status().startedEmpty !== undefined) erase(folder)
+  peer.addEventListener('storage:forgotten', () => erase(folder))
   hooksOf(peer).openIndexRecords = () => levelRecords(folder)
 }
 
@@ -49,6 +66,13 @@ function levelRecords(folder: string): IndexRecords {
   ): Promise<Result> => mutex.run(async () => work(await (opening ??= open())))
   const keysIn = (level: ClassicLevel<string, unknown>, prefix: string): Promise<string[]> =>
     level.keys({ gte: prefix, lt: `${prefix}\u{10ffff}` }).all()
+  const eraseInUse = (): Promise<void> =>
+    mutex.run(async () => {
+      await opening?.then(level => level.close()).catch(() => undefined)
+      opening = undefined
+      erase(folder)
+    })
+  erasersInUse.set(folder, eraseInUse)
   return {
     read: keys => using(level => level.getMany([...keys])),
     keys: prefix => using(level => keysIn(level, prefix)),
@@ -66,6 +90,9 @@ function levelRecords(folder: string): IndexRecords {
         ])
         return true
       }),
-    close: () => mutex.run(async () => (await opening)?.close())
+    close: () => {
+      if (erasersInUse.get(folder) === eraseInUse) erasersInUse.delete(folder)
+      return mutex.run(async () => (await opening)?.close())
+    }
   }
 }

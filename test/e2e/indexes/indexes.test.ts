@@ -2,6 +2,7 @@
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import type { Page } from 'playwright'
 import { build, preview, type Plugin } from 'vite'
 import { afterAll, expect, test } from 'vitest'
 import { startRelay } from '../../../src/entry/relay.ts'
@@ -165,6 +166,34 @@ test('two tabs whose closures agree at first each keep their own results', async
     ])
   }
   await device.close()
+})
+
+test('an erasure takes its words from a search that is not opened again, also at a friend', async () => {
+  const newDevice = async () => (await browser.newContext()).newPage()
+  const [ada, ben] = [await newDevice(), await newDevice()]
+  const visit = async (page: Page, link?: string) => {
+    await page.goto(url)
+    return page.evaluateHandle(given => indexTab.openNotes(...given), [relay.url, link] as const)
+  }
+  const hasWord = async (page: Page) =>
+    (await page.evaluate(() => indexTab.storedIndexes())).includes('swordfish')
+  const own = await visit(ada)
+  await own.evaluate(({ notes }) => notes.put('bank', 'swordfish'))
+  const his = await visit(ben, await own.evaluate(({ link }) => link))
+  for (const tab of [own, his])
+    await until(() => tab.evaluate(({ search }) => search().count('sword')))
+  for (const page of [ada, ben]) await until(() => hasWord(page))
+
+  await ben.goto(url)
+  const later = await visit(ada)
+  await later.evaluate(async ({ notes }) => {
+    await notes.delete('bank')
+    await notes.history.emptyBin()
+  })
+  await until(async () => !(await hasWord(ada)))
+  await visit(ben)
+  await until(async () => !(await hasWord(ben)))
+  await Promise.all([ada, ben].map(page => page.context().close()))
 })
 
 test('indexes give way to a write on a full disk, and go on in memory', async () => {

@@ -1,7 +1,9 @@
 /** A page with one group and an index of its log, for `./indexes.test.ts`. */
-import { number, record } from '../../../src/entry/browser-split.ts'
+import { inviteLink, number, record, text } from '../../../src/entry/browser-split.ts'
+import { history } from '../../../src/entry/groups-history.ts'
+import { people } from '../../../src/entry/groups-people.ts'
 import { openGroups } from '../../../src/entry/groups.ts'
-import { indexOf } from '../../../src/entry/indexes.ts'
+import { indexOf, searchOf } from '../../../src/entry/indexes.ts'
 
 const groups = openGroups()
 
@@ -61,7 +63,37 @@ async function fillDisk() {
   return { hadIndexes, count: await large.count() }
 }
 
+/** Opens notes with a history, in the device's group or else in a new one or that of the link. */
+async function openNotes(relays: string, link?: string) {
+  const kept = openGroups({ name: 'notes', relays, people, history })
+  const [known] = await kept.list()
+  const group = known ?? (await (link ? kept.join(link) : kept.create()))
+  if (group === undefined) throw new Error('The link has no invite.')
+  const peer = await kept.open(group.id)
+  const notes = kept.history.keep(peer.collection('notes', { of: text() }))
+  return {
+    link: inviteLink(location.href, group.invite),
+    notes,
+    search: () => searchOf(notes, note => note)
+  }
+}
+
+/** All records of the indexes, as one text. */
+async function storedIndexes(): Promise<string> {
+  const resultOf = <Result>(request: IDBRequest<Result>) =>
+    new Promise<Result>(resolve => (request.onsuccess = () => resolve(request.result)))
+  const records: unknown[] = []
+  for (const name of await tab.databases()) {
+    const database = await resultOf(indexedDB.open(name))
+    records.push(await resultOf(database.transaction('records').objectStore('records').getAll()))
+    database.close()
+  }
+  return JSON.stringify(records)
+}
+
 const tab = {
+  openNotes,
+  storedIndexes,
   fillDisk,
   groups,
   open,

@@ -157,6 +157,11 @@ export interface Platform {
   readonly searchLan?: (lan: LanCluster, self: PeerId) => Promise<readonly string[]>
   /** How many bytes the platform offers to a storage with a name. It never rejects. */
   readonly offeredBytes?: () => Promise<number | undefined>
+  /**
+   * Deletes what the indexes of the storage at this location have stored, also while they run.
+   * @default the platform stores no indexes
+   */
+  readonly clearIndexes?: (location: string) => Promise<void>
   /** Lets a page draw between two steps of a start. @default the next step follows at once */
   readonly nextTask?: () => Promise<void>
   /**

@@ -17,12 +17,12 @@
 import { compareBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { wallTimeMs } from '../../../dynamo/core/versions/hybrid-clock.ts'
 import { isDeleted } from '../../../dynamo/core/versions/record.ts'
+import { erasesRecord } from '../../engine/driver/erasures.ts'
 import type { Entry } from '../format/entry.ts'
 import { segmentBytesTarget } from './compaction.ts'
 import type { Contents } from './contents.ts'
 import { conflictError, type Exchange } from './exchange.ts'
 import type { EntryRef } from './local-entries.ts'
-import { erasesRecord } from './purge.ts'
 import { inUploadOrder, putsHeldFromMs, type PendingEntry } from './upload-order.ts'
 
 /**
@@ -180,7 +180,7 @@ export class Differences {
     if (entry === undefined) return this.#recoverLost(place, contents)
     const bytes = entry.encoded.length
     const isDelete = isDeleted(entry.record)
-    const isErasure = erasesRecord(entry)
+    const isErasure = erasesRecord(entry.key, entry.record)
     const queue = isDelete ? 'deletes' : queueOfValue(bytes, isRecent)
     const writtenAtMs = wallTimeMs(Math.max(0, ...entry.record.siblings.map(each => each.wallTime)))
     const replacedBytes = contents.live.get(place)?.bytes

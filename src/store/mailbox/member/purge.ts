@@ -10,17 +10,9 @@
  * erasure stays pending until the last rewrite. So a purge needs no stored state to go on after a
  * reload, and a mailbox that is synced is purged.
  */
-import { isDeleted } from '../../../dynamo/core/versions/record.ts'
-import { isHistoryKey } from '../../support/history-lists.ts'
-import type { Entry } from '../format/entry.ts'
 import { garbageOf, segmentBytesTarget } from './compaction.ts'
 import type { Contents } from './contents.ts'
 import type { PendingEntry } from './upload-order.ts'
-
-/** The tombstone of an expiry is no erasure. Some record expires each day. */
-export function erasesRecord({ key, record }: Entry): boolean {
-  return isDeleted(record) && isHistoryKey(key) && record.siblings.some(each => !each.expiresAtMs)
-}
 
 /** The segments with garbage, most garbage first, except that one with an erasure comes last. */
 export function inRewriteOrder(
