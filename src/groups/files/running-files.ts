@@ -2,7 +2,7 @@
  * Implements `GroupFiles` for one group, while the group's peer runs. It combines a device's upload
  * queue and cache (`files/`), the group's *albums* (its file stores at the relays), and a
  * `Sweeper`, which tells the relays which files are still needed. The device's file database opens
- * only at its first use, so that it does not delay the page's first rows.
+ * after the page's first rows, so that it does not delay them, unless a file is unsent.
  *
  * A *link* is the group's invite, and each link has its own albums. When the link is replaced, the
  * files must get from the earlier link's albums into the new ones. That is called a *takeover*, and
@@ -105,6 +105,16 @@ export class RunningFiles {
     }
     dependencies.peer.stopped().subscribe(reason => reason && this.#close())
     if (!isReadOnly(link.invite)) void this.#openAndSweep()
+  }
+
+  /**
+   * Resolves when `uploads()` has the unsent files of earlier visits, or the reason why it cannot.
+   * Until then its list is empty, and a page would tell Ben that yesterday's photo has left.
+   */
+  async loadUploads(): Promise<void> {
+    await this.#open().catch((error: unknown) =>
+      this.#uploads.set({ unsent: [], error: diskError(error) })
+    )
   }
 
   /** Goes on with the albums of the group's new link. The device's files stay where they are. */

@@ -129,6 +129,19 @@ test('a photo that is added offline reaches a friend and a viewer, who download 
   expect(names.filter(name => name?.includes(invite.cluster))).toEqual([])
 })
 
+test('the uploads of a group that has just opened have the photo of an earlier visit', async () => {
+  const relay = await newRelay()
+  const { ada } = await founder(relay.url)
+  await relay.stop()
+  const { path } = await attachOffline(ada, 'a receipt')
+  await ada.reload()
+  const { unsent } = await ada.evaluate(async () => {
+    await using peer = await filesTab.opened()
+    return filesTab.groups.files.of(peer).uploads().snapshot()
+  })
+  expect(unsent).toMatchObject([{ path }])
+})
+
 test('a file that a relay does not take stays unsent, and keeps its group from being forgotten', async () => {
   const relay = await newRelay(false)
   const { ada } = await founder(relay.url)

@@ -57,9 +57,9 @@ export interface FeatureHooks {
   withLeftLinks?(record: GroupRecord): GroupRecord
   /**
    * Is called when this tab has started the group's peer. The feature's work ends when that peer
-   * stops.
+   * stops. The caller gets the peer only after a returned promise, which must not reject.
    */
-  started(record: GroupRecord, peer: Peer): void
+  started(record: GroupRecord, peer: Peer): Promise<void> | void
   /** Is called when that peer has followed its group to the link of `record`. */
   relinked(record: GroupRecord, peer: Peer): void
   /**

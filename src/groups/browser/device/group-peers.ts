@@ -130,8 +130,9 @@ export class GroupPeers {
         open.record = await this.#mergeStorages(record, peer)
         this.#track(open)
         withPeople?.started(peer)
-        for (const feature of this.#features) feature.started(open.record, peer)
+        const starts = this.#features.map(async feature => feature.started(open.record, open.peer))
         this.#keepEndingLinks(open)
+        await Promise.all(starts)
         return peer
       }
     } catch (error) {

@@ -200,7 +200,7 @@ class BrowserFiles implements FeatureHooks {
     return newLinks.length === 0 ? record : withEarlierLinks(record, newLinks)
   }
 
-  started(record: GroupRecord, peer: Peer): void {
+  async started(record: GroupRecord, peer: Peer): Promise<void> {
     const { options, people } = this.#dependencies
     const running = new RunningFiles(
       {
@@ -219,6 +219,7 @@ class BrowserFiles implements FeatureHooks {
       this.#linkOf(record)
     )
     this.#running.set(peer, running)
+    if (record.hasUnsentFiles === true) await running.loadUploads()
   }
 
   relinked(record: GroupRecord, peer: Peer): void {
