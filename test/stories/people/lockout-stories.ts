@@ -17,6 +17,7 @@ import { rosterOf } from '../../../src/groups/people/records/membership.ts'
 import { Register } from '../../../src/groups/people/formats/register.ts'
 import { peopleIn } from '../../../src/groups/people/formats/roster.ts'
 import { makeChange, twoOwners } from './change-stories.ts'
+import { visitMs } from './people-world.ts'
 import type { PersonDevice } from './person-device.ts'
 import { canWrite, type Item, type Person } from './roles-model.ts'
 import { idOf, isRemoved, pageUrl, type RolesStage } from './roles-stage.ts'
@@ -189,7 +190,11 @@ export async function linkRemaining(stage: RolesStage, theft: Theft): Promise<vo
 export async function thiefTriesAgain(stage: RolesStage, { stolen }: Theft): Promise<void> {
   const { world } = stage
   const device = stage.pick(stolen)
-  await world.visit(device, isReadOnly(device.group.invite) ? undefined : 'forged by a thief')
+  const peer = await world.arrive(device)
+  // A device that has missed its owner's change to a viewer gets the read-only link in this visit.
+  if (!isReadOnly(device.group.invite)) await world.addAnyway(device, peer, 'forged by a thief')
+  await world.cluster.run(visitMs / 4)
+  device.crash()
   if (stage.oneIn(2)) await world.settled(ignoreRefusal(device.person.lockOut()))
 }
 
