@@ -361,7 +361,9 @@ export class DevicePerson {
     const checked = checkedInvitationOptions(options)
     const { group } = await checkRoster(this.#host, id)
     mustOwn(group)
-    if (needsNewLink(group, checked.role)) {
+    // Her lockout ends the invitations of her old key, so one that still waits goes first.
+    if (awaitedKey(group) !== undefined) await this.#lockouts.pursue(id)
+    if (needsNewLink(await groupWithId(this.#host, id), checked.role)) {
       if (!checked.force) throw newLinkError()
       // The user has agreed to a new link, and not to giving up edits. So the change is not forced.
       await this.#change(id, {}, (plan, latest) =>

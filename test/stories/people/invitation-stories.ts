@@ -7,6 +7,7 @@
  */
 import { isStoreError } from '../../../src/dynamo/core/errors.ts'
 import type { Role } from '../../../src/groups/api/people.ts'
+import { awaitedKey } from '../../../src/groups/people/records/lockout-keys.ts'
 import { membershipOf } from '../../../src/groups/people/records/membership.ts'
 import { checkRoster } from '../../../src/groups/people/rosters/roster-sync.ts'
 import { dayMs } from '../visits/visit-profile.ts'
@@ -35,7 +36,8 @@ export async function invite(
   const options = { name, role, page: pageUrl, expiresInMs: stage.pick([2, 14, 90]) * dayMs }
   const { cluster } = (await world.settled(checkRoster(device.app.host, device.group.id))).group
     .invite
-  let isLinkAtStake = false
+  // A lockout that she has begun before she became an owner replaces the link now.
+  let isLinkAtStake = awaitedKey(device.group) !== undefined
   const call = (): ReturnType<PersonDevice['person']['invite']> =>
     device.person.invite(device.group.id, options).catch((error: unknown) => {
       if (!isStoreError(error) || error.code !== 'ERR_USAGE' || !stage.isFromEarlierRelease)

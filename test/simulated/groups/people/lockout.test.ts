@@ -564,6 +564,20 @@ test.for(
   expect(await namesAt(ada)).toEqual(['Ada', 'Ben', 'Cy'])
 })
 
+test('a new owner whose lockout still waits makes an invitation that outlasts it', async () => {
+  const { world, ada, phone, tablet, lockOut } = await losing('member')
+  await lockOut(tablet)
+  await world.closeAll(1000)
+  await world.settled(ada.person.setRole(ada.group.id, idOf(phone), 'owner'))
+  const { link } = await world.settled(tablet.person.invite(tablet.group.id, { name: 'Di', page }))
+  await world.visit(tablet)
+  const guest = world.newDevice()
+  await world.settled(guest.person.acceptInvitation(link))
+  expect(await world.visit(guest)).toEqual(['tea'])
+  await world.visit(phone)
+  expect(isRemoved(phone)).toBe(true)
+})
+
 test('a lockout ends a key that another device has brought back after her removal', async () => {
   const { world, ada, phone, tablet, lockOut, remove, confirm, expectPhoneOut } =
     await losing('member')
