@@ -41,7 +41,7 @@ import { isQuotaExceeded } from './indexeddb-error.ts'
 import { LogReader, type LogRecord } from './log-reader.ts'
 import type { PackedRow } from './packed-rows.ts'
 import { packedBytes } from './row-packing.ts'
-import { recover, type Recovered } from './recovery.ts'
+import { largeKeysMax, recover, type Recovered } from './recovery.ts'
 import { resultOf } from './requests.ts'
 import { abort, completion, unwatched } from './transactions.ts'
 import { binaryKey, DamagedPage, readRows, type InMemory } from './stored-rows.ts'
@@ -118,8 +118,11 @@ export class IndexedDbDatabase {
   /** True if damaged records were dropped, and no write has been committed since. */
   hasLostRows: boolean
   #hasReserve: boolean
-  /** False while there is surely no large row, which saves a read one of its two requests. */
-  #hasLargeRows: boolean
+  /**
+   * The keys that may have a large row, while they are few. A read of any other key saves one of
+   * its two requests.
+   */
+  #largeKeys: Set<string> | undefined
   /** True once a page was found damaged. From then on this connection refuses reads and commits. */
   #isDamaged = false
   /**
@@ -143,7 +146,7 @@ export class IndexedDbDatabase {
     this.wasLeftOpen = acquired.wasLeftOpen
     this.hasLostRows = recovered.hasLostRows
     this.#hasReserve = recovered.hasReserve
-    this.#hasLargeRows = recovered.hasLargeRows
+    this.#largeKeys = recovered.largeKeys
     connection.addEventListener('close', () => {
       for (const reject of this.#pendingRejects)
         reject(new DOMException('The browser closed the connection.', 'AbortError'))
@@ -232,7 +235,7 @@ export class IndexedDbDatabase {
 
   get #inMemory(): InMemory {
     const { rows: logged, cache } = this.#log
-    return { logged, cache, isEarly: false, hasLargeRows: this.#hasLargeRows }
+    return { logged, cache, isEarly: false, largeKeys: this.#largeKeys }
   }
 
   /** Stored rows of `keys`. */
@@ -316,7 +319,8 @@ export class IndexedDbDatabase {
   /** Writes one entry of the log and the large rows in one transaction. */
   async #apply({ rows, large, total, hasSpace }: Commit): Promise<void> {
     if (this.#isDamaged) throw damagedPageError(this.#location)
-    this.#hasLargeRows ||= large.length > 0
+    for (const [text] of large) this.#largeKeys?.add(text)
+    if ((this.#largeKeys?.size ?? 0) > largeKeysMax) this.#largeKeys = undefined
     let onCommitted: (() => void) | undefined
     const work = (transaction: IDBTransaction): void => {
       const meta = transaction.objectStore('meta')
@@ -338,7 +342,11 @@ export class IndexedDbDatabase {
     let fence: Fence = 'epoch'
     if (hasSpace) fence = isEntryAlone ? 'seal' : 'key'
     const stores = large.length > 0 ? ['log', 'large'] : ['log']
-    const committed = this.#fencedWrite(stores, work, fence).then(() => onCommitted?.())
+    const committed = this.#fencedWrite(stores, work, fence).then(() => {
+      onCommitted?.()
+      for (const [text, change] of large)
+        if (!isLarge(bytesAfter(change))) this.#largeKeys?.delete(text)
+    })
     if (large.length > 0)
       this.#largeCommit = committed
         .catch(() => undefined)

@@ -364,8 +364,8 @@ class IndexedDbStorage implements Storage {
     const commits: ReadonlyMap<string, unknown>[] = []
     this.#commitsDuringReads.add(commits)
     try {
-      // Of many keys in ascending order, a few are read first. That brings their pages into the
-      // cache, so that the other keys do not each fetch their page again.
+      // Of many keys, a few are read first. That brings their pages into the cache, so that the
+      // other keys do not each fetch their page again.
       const ahead = keysToReadAhead(keys)
       if (ahead.length > 0) await this.#withReconnect('read', database => database.read(ahead))
       const rows = await this.#withReconnect('read', database => database.read(keys))

@@ -1,6 +1,5 @@
 /**
- * Speeds up a read of many keys in ascending order. A transfer of copies to another peer reads its
- * keys that way.
+ * Speeds up a read of many keys, as of a batch or of a transfer of copies to another peer.
  *
  * Small rows are stored in *pages*, which are IndexedDB records of many sorted rows, so
  * neighbouring keys mostly share a page. If all keys were read at once while their page is not
@@ -9,7 +8,7 @@
  */
 import { compareBytes } from '../../dynamo/core/bytes/bytes.ts'
 
-const ascendingKeysMin = 32
+const keysMin = 32
 /**
  * Every twelfth key is read first. A page has more rows than that, unless they are nearly large
  * enough for records of their own.
@@ -18,8 +17,8 @@ const stride = 12
 
 /** The few keys to read first, which bring the pages of the others into the cache. */
 export function keysToReadAhead(keys: readonly Uint8Array[]): readonly Uint8Array[] {
-  const ascends = (key: Uint8Array, index: number): boolean =>
-    compareBytes(keys[index - 1] ?? key, key) <= 0
-  if (keys.length < ascendingKeysMin || !keys.every(ascends)) return []
-  return keys.filter((_key, index) => (keys.length - 1 - index) % stride === 0)
+  if (keys.length < keysMin) return []
+  return keys
+    .toSorted(compareBytes)
+    .filter((_key, index) => (keys.length - 1 - index) % stride === 0)
 }

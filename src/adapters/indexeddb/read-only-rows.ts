@@ -44,9 +44,7 @@ export function readOnlyRows(
         const known = (log ??= readLog(connection, logReader))
         const { rows: logged, numbers } = await known
         // `isEarly` makes scans leave their pages in the cache, for the peer that starts later.
-        // `hasLargeRows` may be false only if there is surely no large row, which is not known
-        // here.
-        const inMemory = { logged, cache: logReader.pages, isEarly: true, hasLargeRows: true }
+        const inMemory = { logged, cache: logReader.pages, isEarly: true }
         const result = await read(connection, inMemory)
         if ((await numbersOf(connection)) === numbers) return result
         if (log === known) log = undefined

@@ -24,13 +24,16 @@ import { WriteAheadLog } from './write-ahead-log.ts'
 
 /** Records that are counted at a time. Large rows may have megabytes. */
 const RECORDS_AT_ONCE = 64
+/** Each chunk of a scan looks through the known keys of large rows, so they must be few. */
+export const largeKeysMax = 1024
 
 export interface Recovered {
   readonly log: WriteAheadLog
   /** The bytes of all keys and values. */
   readonly total: number
   readonly hasReserve: boolean
-  readonly hasLargeRows: boolean
+  /** The keys of all large rows, unless there are more than `largeKeysMax`. */
+  readonly largeKeys: Set<string> | undefined
   readonly hasLostRows: boolean
 }
 
@@ -48,18 +51,18 @@ export async function recover(
 ): Promise<Recovered> {
   // `has` is `async`, so that a failure rejects its promise. A synchronous throw would skip the
   // `Promise.all` below, and nobody would wait for the reads that have already begun.
-  const has = async (store: string, key: IDBValidKey | IDBKeyRange): Promise<boolean> =>
+  const has = async (store: string, key: IDBValidKey): Promise<boolean> =>
     reading(
       connection,
       store,
       async transaction =>
         (await resultOf(transaction.objectStore(store).getKey(key))) !== undefined
     )
-  const [entries, hasReserve, wasLost, hasLargeRows] = await Promise.all([
+  const [entries, hasReserve, wasLost, largeKeys] = await Promise.all([
     logReader.read(connection, sealed),
     has('meta', 'reserve'),
     has('meta', 'lost'),
-    has('large', IDBKeyRange.lowerBound(0))
+    largeKeysOf(connection)
   ])
   const log = new WriteAheadLog(logReader.pages)
   const damaged: RecordAddress[] = []
@@ -70,7 +73,7 @@ export async function recover(
   const isTotalReliable = hasReserve && !wasLost && damaged.length === 0
   const loggedTotal = isTotalReliable ? [...entries.values()].at(-1)?.total : undefined
   if (loggedTotal !== undefined)
-    return { log, total: loggedTotal, hasReserve, hasLargeRows, hasLostRows: false }
+    return { log, total: loggedTotal, hasReserve, largeKeys, hasLostRows: false }
   const counted = await countBytes(connection, log, damaged)
   // The cache may hold a page from before it was damaged on the disk. That copy must go too.
   log.cache.clear()
@@ -80,9 +83,16 @@ export async function recover(
     log,
     total: counted.total,
     hasReserve: hasReserve && isIntact,
-    hasLargeRows,
+    largeKeys,
     hasLostRows: wasLost || !isIntact
   }
+}
+
+async function largeKeysOf(connection: IDBDatabase): Promise<Recovered['largeKeys']> {
+  const keys = await reading(connection, 'large', transaction =>
+    resultOf(transaction.objectStore('large').getAllKeys(undefined, largeKeysMax + 1))
+  )
+  return keys.length > largeKeysMax ? undefined : new Set(keys.map(textOf))
 }
 
 interface Counted {

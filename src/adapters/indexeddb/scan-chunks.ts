@@ -74,7 +74,8 @@ export async function readScanChunk(
   inMemory.logged.forEach((row, text) => {
     if (isInRange(text)) loggedInRange.push([text, row])
   })
-  const [pages, large] = await readStores(connection, inMemory, span)
+  const mayHaveLarge = !inMemory.largeKeys || [...inMemory.largeKeys].some(isInRange)
+  const [pages, large] = await readStores(connection, inMemory, span, mayHaveLarge)
 
   const order = (a: string, b: string): number => {
     const ascending = a < b ? -1 : 1
@@ -165,14 +166,15 @@ interface PagesOfSpan {
 async function readStores(
   connection: IDBDatabase,
   inMemory: InMemory,
-  span: Span
+  span: Span,
+  mayHaveLarge: boolean
 ): Promise<readonly [PagesOfSpan, large: readonly string[]]> {
   const cached = cachedPagesIn(inMemory, span)
-  if (cached !== undefined && !inMemory.hasLargeRows) return [cached, []]
+  if (cached !== undefined && !mayHaveLarge) return [cached, []]
   const transaction = connection.transaction(['pages', 'large'])
   const asked = Promise.all([
     cached ?? pagesIn(transaction.objectStore('pages'), inMemory, span),
-    inMemory.hasLargeRows ? largeKeysIn(transaction.objectStore('large'), span) : []
+    mayHaveLarge ? largeKeysIn(transaction.objectStore('large'), span) : []
   ])
   // Forwards, all requests have been made by now. Backwards, a cursor still makes further ones.
   if (!span.isBackwards) transaction.commit()

@@ -32,8 +32,11 @@ export interface InMemory {
    * because the peer will read them again.
    */
   readonly isEarly: boolean
-  /** False if there is surely no large row. */
-  readonly hasLargeRows: boolean
+  /**
+   * The only keys that may have a large row. If it is missing, any key may, and each read that
+   * misses the log asks for one.
+   */
+  readonly largeKeys?: ReadonlySet<string> | undefined
 }
 
 /** Thrown at a page whose header is damaged: nobody can tell which rows it had. */
@@ -48,7 +51,7 @@ export const unreadableRow: Uint8Array = new Uint8Array(0)
 /** Returns a copy of the stored row of each key, all as they were at the time of this call. */
 export async function readRows(
   connection: IDBDatabase,
-  { logged, cache, isEarly, hasLargeRows }: InMemory,
+  { logged, cache, isEarly, largeKeys }: InMemory,
   keys: readonly Uint8Array[]
 ): Promise<(Uint8Array | undefined)[]> {
   const texts = keys.map(toMapKey)
@@ -56,7 +59,9 @@ export async function readRows(
   // the log needs no page, so it gets an empty list.
   const pageRows = texts.map(text => (logged.has(text) ? [] : cache.at(text)?.rows))
   const fromMemory = texts.map((text, at) => logged.get(text)?.slice() ?? rowIn(pageRows[at], text))
-  if (!fromMemory.includes(undefined)) return fromMemory
+  const mayBeLarge = (text: string): boolean => largeKeys?.has(text) !== false
+  if (texts.every((text, at) => fromMemory[at] ?? (pageRows[at] && !mayBeLarge(text))))
+    return fromMemory
   // `fill` puts a page that is read here into the cache.
   const fill = cache.filler(isEarly)
   return reading(connection, ['pages', 'large'], transaction => {
@@ -68,7 +73,7 @@ export async function readRows(
       const key = binaryKey(text)
       const [page, largeRow] = await Promise.all([
         isPageKnown ? undefined : recordOf(pages, IDBKeyRange.lowerBound(key)),
-        hasLargeRows ? recordOf(large, key) : undefined
+        mayBeLarge(text) ? recordOf(large, key) : undefined
       ])
       const rows = rowsOfPage(page)
       fill(text, rows)
