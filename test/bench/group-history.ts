@@ -135,8 +135,13 @@ function inNewGroup(hasHistory: boolean, work: (ada: Device) => Promise<void>): 
     const call: Device['call'] = expression => tab.evaluate(`historyPage.${expression}`)
     const measure: Device['measure'] = async (title, expression) => {
       await atRest(tab)
-      const spent = await spentOn(browser, () => call(expression))
+      const spent = await spentOn(browser, () => call(expression), { tracesCollections: true })
       note(`longest task of ${title}, ms`, spent.longestTaskMs, hasHistory)
+      note(
+        `the same of ${title} without major garbage collections`,
+        spent.longestWorkMs,
+        hasHistory
+      )
       return spent
     }
     await work({ call, measure, link: String(await call(`create('${relay.url}', ${hasHistory})`)) })

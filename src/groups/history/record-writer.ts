@@ -4,6 +4,7 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { NewItem } from '../../store/peer/service/settle-events.ts'
+import type { TimeSlice } from '../../store/engine/runtime/time-slice.ts'
 import type { Environment } from '../../store/support/environment.ts'
 import { recordListOf, type RecordOrder } from '../../store/support/history-lists.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
@@ -57,7 +58,9 @@ export class RecordWriter {
     const commit = async (): Promise<boolean> =>
       eventIds.length === 0 ||
       list.settleEvents(eventIds.splice(0), await this.#itemsOf(list, records.splice(0)))
-    for (const each of all) {
+    const slice = list.newTimeSlice()
+    for (const each of await inKeyOrder(all, slice)) {
+      await slice.pauseIfOver()
       const { entry, change, entryEndMs } = each
       const long = change === undefined ? [] : longFieldsOf(change)
       // The entry's earlier records are read from the store, so they must be there first.
@@ -144,4 +147,25 @@ export class RecordWriter {
       this.#lastSigner = { reading: signing.signer(), atMs }
     return this.#lastSigner.reading
   }
+}
+
+/**
+ * Sorts the changes of a large batch as their records will lie on the disk. A record's key begins
+ * with a hash, so in any other order each commit would rewrite pages all over the history. The
+ * changes of one entry keep their order.
+ */
+async function inKeyOrder(
+  all: readonly Unrecorded[],
+  slice: TimeSlice
+): Promise<readonly Unrecorded[]> {
+  if (all.length <= recordsPerManifestMax) return all
+  const byPrefix = new Map<string, Unrecorded[]>()
+  for (const each of all) {
+    await slice.pauseAfterRow()
+    const prefix = prefixOf(each.entry)
+    const ofEntry = byPrefix.get(prefix) ?? []
+    ofEntry.push(each)
+    byPrefix.set(prefix, ofEntry)
+  }
+  return [...byPrefix.keys()].sort().flatMap(prefix => byPrefix.get(prefix) ?? [])
 }

@@ -9,7 +9,7 @@
 import { concatBytes, toHex } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
 import { isCount, listOf, objectOf, optional } from '../../dynamo/core/json-shapes.ts'
-import { json } from '../../store/peer/collections/json-codec.ts'
+import { json, jsonCopy } from '../../store/peer/collections/json-codec.ts'
 import type { Difference } from '../../store/support/difference.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'
 import type { SignedLine } from '../api/history.ts'
@@ -17,6 +17,7 @@ import type { SignedLine } from '../api/history.ts'
 /** A value may have 1 MiB, and its record may have more. So a body is stored in parts of this size. */
 export const partBytesMax: number = 512 * 1024
 export const partsMax = 16
+const bodyBytesMax = (partsMax - 1) * partBytesMax
 const timeDigits = 12
 const sequenceDigits = 4
 const hashDigits = 32
@@ -153,7 +154,7 @@ export const isInWord = (character: string | undefined): boolean => /[\w/]/.test
 function encodedIfFitting(body: unknown): Uint8Array | undefined {
   try {
     const bytes = jsonCodec.encode(body)
-    return bytes.length <= (partsMax - 1) * partBytesMax ? bytes : undefined
+    return bytes.length <= bodyBytesMax ? bytes : undefined
   } catch {
     // The encoder refuses deep nesting, and a record nests a value one level deeper than its entry.
     return undefined
@@ -194,9 +195,9 @@ const isBody = objectOf<Omit<RecordBody, 'before' | 'after'>>({
 /** Unknown fields are ignored, so that a later release can add some. */
 export function decodeBody(bytes: Uint8Array): RecordBody | undefined {
   try {
-    const body = jsonCodec.decode(bytes)
-    // The encoder refuses a depth that would overflow the stack of a comparison.
-    return isBody(body) && encodedIfFitting(body) !== undefined ? body : undefined
+    // The copy refuses a depth that would overflow the stack of a comparison.
+    const body = bytes.length <= bodyBytesMax ? jsonCopy(jsonCodec.decode(bytes)) : undefined
+    return isBody(body) ? body : undefined
   } catch {
     return undefined
   }

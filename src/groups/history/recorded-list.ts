@@ -152,7 +152,7 @@ export class RecordedList {
 
   async readEvents(after: string | undefined): Promise<EventPage> {
     const page = await this.#internals.engineLink.call('readEvents', {}, utf8(this.name), after)
-    return page ?? { events: [], hasMore: false }
+    return page ?? { events: [], bytes: 0, hasMore: false }
   }
 
   /** Resolves to false if another tab has settled one of the events first. */

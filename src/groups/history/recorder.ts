@@ -26,6 +26,8 @@ const keystrokeLengthMax = 4
 const burstMax = { events: 1000, bytes: 16 * 2 ** 20 } as const
 /** A person types into one entry at a time. Many such changes at once are a batch. */
 const burstsMax = 16
+/** The events of a large batch are written together, so that the writer can sort their records. */
+const takenBytesMax = 4 * 2 ** 20
 
 /** Keystrokes in one field of one entry, with no pause between them. */
 interface Burst extends Unrecorded {
@@ -91,11 +93,9 @@ export class Recorder {
     this.stop()
     try {
       for (let hasMore = true; hasMore;) {
-        const page = await list.readEvents(this.#cursor)
-        this.#cursor = page.events.at(-1)?.id ?? this.#cursor
-        const due = page.events.flatMap(event => this.#take(list, event))
-        hasMore = page.hasMore
-        if (!hasMore) due.push(...this.#endBursts(endsBursts ? Infinity : list.nowMs))
+        const { due, isLast } = await this.#takeEvents(list)
+        hasMore = !isLast
+        if (isLast) due.push(...this.#endBursts(endsBursts ? Infinity : list.nowMs))
         if (await this.#writer.write(list, due)) continue
         // Another tab has recorded some of these events, so those that are left are read anew.
         this.#forgetEvents()
@@ -111,6 +111,23 @@ export class Recorder {
     }
     if (this.#bursts.size === 0) this.#cursor = undefined
     else this.#cancelTimer = environment.schedule(typingPauseMs, () => void this.flush())
+  }
+
+  /** Reads the next events, and returns what is due for its record. */
+  async #takeEvents(list: RecordedList): Promise<{ due: Unrecorded[]; isLast: boolean }> {
+    const due: Unrecorded[] = []
+    const slice = list.newTimeSlice()
+    for (let bytes = 0; bytes < takenBytesMax;) {
+      const page = await list.readEvents(this.#cursor)
+      this.#cursor = page.events.at(-1)?.id ?? this.#cursor
+      for (const event of page.events) {
+        await slice.pauseIfOver()
+        due.push(...this.#take(list, event))
+      }
+      if (!page.hasMore) return { due, isLast: true }
+      bytes += page.bytes
+    }
+    return { due, isLast: false }
   }
 
   #forgetEvents(): void {

@@ -40,6 +40,8 @@ export interface ChangeEvent {
 
 export interface EventPage {
   readonly events: readonly ChangeEvent[]
+  /** What these events take on the disk. */
+  readonly bytes: number
   readonly hasMore: boolean
 }
 
@@ -69,7 +71,8 @@ export async function readEvents(
   const events: ChangeEvent[] = []
   let bytes = 0
   for await (const { key, value } of intactRows(storage, range, () => undefined)) {
-    if (events.length === pageMax.events || bytes > pageMax.bytes) return { events, hasMore: true }
+    if (events.length === pageMax.events || bytes > pageMax.bytes)
+      return { events, bytes, hasMore: true }
     const row = eventRow.decode(value)
     if (row === undefined) continue
     bytes += value.length
@@ -82,7 +85,7 @@ export async function readEvents(
       after: siblingsOf(row.after)
     })
   }
-  return { events, hasMore: false }
+  return { events, bytes, hasMore: false }
 }
 
 /** Resolves to false, and writes nothing, if another tab has settled one of the events first. */

@@ -36,6 +36,7 @@ import type { Reading, Reads } from './reads.ts'
 import { hasIdleTimeout } from '../../engine/driver/calls.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
+import { isHistoryList } from '../../support/history-lists.ts'
 import type { LocalView } from '../local/local-view.ts'
 import { nextAfter } from '../local/spans.ts'
 import { hasValue, itemOf } from '../local/stored-view.ts'
@@ -89,7 +90,10 @@ export class Ranges {
     const { isPartlySynced } = protocol
     const reading = await this.#scanUntilFull(range, asked)
     if (isPartlySynced || protocol.isOrphaned(range.list)) return { ...reading, isWhole: false }
-    if (reading.status === 'ok' && reading.from === 'owners') markComplete(reading.next)
+    // A history reads a short range for each entry, and only from this device's replica. Marks would
+    // cost each such read a commit, and tell nobody anything.
+    if (reading.status === 'ok' && reading.from === 'owners' && !isHistoryList(range.list))
+      markComplete(reading.next)
     return reading
   }
 
