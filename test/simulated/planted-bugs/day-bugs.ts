@@ -107,6 +107,7 @@ export const dayBugs: readonly PlantedBug[] = [
     file: 'store/sync/outbox/sync-state.ts',
     find: 'return entries.at[stage].entries.values()',
     replace: 'return [...entries.at[stage].entries.values()].filter(each => !each.isDependent)',
+    foundBy: 'simulated/app/rules/order.test.ts',
     day: true,
     check: 'LEFT-UNDONE'
   }

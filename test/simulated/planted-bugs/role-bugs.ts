@@ -87,8 +87,9 @@ export const roleBugs: readonly PlantedBug[] = [
     name: 'invitation-changes-the-link',
     breaks: "inviting Gran kills the link in the family's chat",
     file: 'groups/people/device-person.ts',
-    find: '    if (needsNewLink(group, checked.role)) {',
-    replace: '    await this.replaceLink(id)\n    if (needsNewLink(group, checked.role)) {',
+    find: '    if (needsNewLink(await groupWithId(this.#host, id), checked.role)) {',
+    replace:
+      '    await this.replaceLink(id)\n    if (needsNewLink(await groupWithId(this.#host, id), checked.role)) {',
     roles: true,
     check: 'VANISHED'
   },

@@ -97,6 +97,17 @@ test('an action does not wait for a user who never stops typing', async () => {
   expect(read).toEqual([expect.stringMatching(/^Soup/)])
 })
 
+test('a peer whose only unsent work is an action does not say "on the server"', async () => {
+  const { cluster, device, actions } = await publishing()
+  const others = cluster.peers.filter(peer => peer !== device)
+  cluster.partition([device], others)
+  await cluster.run(30_000)
+  await cluster.ask(device, () => actions().send('publish', null))
+  await cluster.run(1000)
+  const state = await cluster.ask(device, async peer => peer.sync().snapshot())
+  expect(state).toBe('waiting for the network')
+})
+
 function onTheServer(state: Live<SyncState>): Promise<unknown> {
   return new Promise(resolve => state.subscribe(now => now === 'on the server' && resolve(now)))
 }
