@@ -51,6 +51,7 @@ import { newKeyPair, type KeyPair } from '../keys/person-key.ts'
 import { attemptsMax, busyError } from '../formats/register.ts'
 import { rankIn, roleRanks, type Ending } from '../formats/roster.ts'
 import { movedBack } from '../records/set-aside.ts'
+import { refuseIfLockedOut } from '../rosters/missed-lockout.ts'
 import { hasSameJsonText } from '../../../dynamo/core/json-shapes.ts'
 import { standingOf, type Standing } from './offered-link.ts'
 
@@ -83,6 +84,7 @@ export async function acceptInvitation(
       return standing.group.id
     if (standing.kind === 'outdated') throw notReadyError()
     if (register.nowMs >= terms.expiresAtMs) throw endedError('expired')
+    if (standing.kind === 'removed') await refuseIfLockedOut(host, standing.group)
     // A person who is in the group claims with her present key, and anybody else with a new one.
     const key = standing.kind === 'present' ? ownKeyIn(standing.group) : undefined
     // Anybody who has the group's link can make an offer. Eve could offer Ben that link with

@@ -11,8 +11,9 @@ import { StoreError } from '../../../dynamo/core/errors.ts'
 import { atMost } from '../../../store/support/wait.ts'
 import { formerIdsIn } from '../formats/roster.ts'
 import type { KeyringGroup, KnownGroup, PeopleHost } from '../records/host.ts'
+import { latestIdsOf } from '../records/lockout-keys.ts'
 import { isSignedByAll } from '../records/lockout-request.ts'
-import { idsIn, idsOf } from '../records/membership.ts'
+import { idsIn } from '../records/membership.ts'
 import { newestRoster } from '../rosters/roster-chain.ts'
 import { readRequests } from './lockout-register.ts'
 
@@ -44,11 +45,6 @@ export async function refuseRevokedLink(
     `A lockout has revoked this link. Make a new one on the device on which you have locked your lost phone out. If that was not you, ${advice}.`,
     { details: { deviceLink: 'revoked', needsForce } }
   )
-}
-
-/** A keyring whose own lockout waits still has the old keys, and they are meant to go. */
-function latestIdsOf({ keys, lockout }: KeyringGroup): readonly string[] {
-  return idsOf(lockout?.newKeys ?? keys)
 }
 
 function groupOf({ invite }: KeyringGroup): KnownGroup {

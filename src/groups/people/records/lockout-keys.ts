@@ -125,6 +125,11 @@ export function afterRoster(
   })
 }
 
+/** Returns the ids that she means to keep. While her lockout waits, her old keys are meant to go. */
+export function latestIdsOf({ keys, lockout }: KeyState): readonly string[] {
+  return idsOf(lockout?.newKeys ?? keys)
+}
+
 /**
  * True if a lockout can work in this group. It needs an owner, and a roster that can list this
  * person. Somebody who has merely opened a read-only link is in no roster.
