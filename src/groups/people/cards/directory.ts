@@ -277,7 +277,9 @@ function signedMainIdsIn(cards: readonly Card[], group: KnownGroup): Directory['
   const claims = cards.filter(
     ({ person, sameAs = person }) => !successors.has(person) && !successors.has(sameAs)
   )
-  const mainIdOf = mainIdsIn(claims, ids => mainIdAmong(ids, group))
+  // A person's devices choose an id by pointing the cards of her other keys to it.
+  const pointing = new Set(claims.filter(({ sameAs }) => sameAs).map(({ person }) => person))
+  const mainIdOf = mainIdsIn(claims, ids => mainIdAmong(ids, group, id => !pointing.has(id)))
   return id => mainIdOf(successors.get(id) ?? id)
 }
 

@@ -223,8 +223,11 @@ export function withGroup(
   )
   if (twin === undefined) return groups.map(group => (group.id === changed.id ? changed : group))
   const [kept, arriving] = [membershipOf(twin), membershipOf(changed)]
+  const both = mergedKeys(kept, arriving)
+  // The twin's keys go last, so that a guest's last key is that of her claim (`claimedIdIn`).
+  const keys = unionById(unionExcept(idsOf(kept.keys), both.keys), both.keys, keysMax)
   const merged = {
-    ...withMembership(withKeyState(twin, mergedKeys(kept, arriving)), {
+    ...withMembership(withKeyState(twin, { ...both, keys }), {
       former: boundedUnion(kept.former, arriving.former),
       replaced: boundedUnion(kept.replaced, arriving.replaced),
       ...(arriving.ledFrom && { ledFrom: arriving.ledFrom }),
@@ -339,12 +342,38 @@ export function isOwnersKeyPersonal(group: KnownGroup): boolean {
  * have the roster.
  */
 export function ownIdIn(group: KnownGroup): string | undefined {
-  return mainIdAmong(idsOf(membershipOf(group).keys), group)
+  const claimed = claimedIdIn(group)
+  return mainIdAmong(idsOf(membershipOf(group).keys), group, id => id === claimed)
 }
 
-/** Chooses the main id among the ids of one person: the lowest of those with the highest role. */
-export function mainIdAmong(ids: readonly string[], group: KnownGroup): string | undefined {
-  return ids.toSorted().sort((a, b) => rankOf(group, b) - rankOf(group, a))[0]
+/**
+ * Returns the id with which a guest has claimed her invitation. Only the device that has claimed it
+ * stores the claim. To her other devices, it is the key that they have got last.
+ */
+function claimedIdIn(group: KnownGroup): string | undefined {
+  const { invitation, keys } = membershipOf(group)
+  const isClaimOpen = rosterOf(group)?.invitations.some(
+    ({ id, ending }) => id === invitation?.id && ending === undefined
+  )
+  if (isClaimOpen) return invitation?.claim.person
+  return wasInvited(group) ? keys.at(-1)?.id : undefined
+}
+
+/**
+ * Chooses the main id among the ids of one person: the lowest of those with the highest role. While
+ * none has a role, an id that she has chosen goes first. Ben was removed, and has claimed an
+ * invitation with a new key. An owner who lists him by his cards must not list the removed key.
+ */
+export function mainIdAmong(
+  ids: readonly string[],
+  group: KnownGroup,
+  isChosen: (id: string) => boolean
+): string | undefined {
+  const weightOf = (id: string): number => {
+    const rank = rankOf(group, id)
+    return rank < 0 && !isChosen(id) ? rank - 1 : rank
+  }
+  return ids.toSorted().sort((a, b) => weightOf(b) - weightOf(a))[0]
 }
 
 export async function groupWithId(host: PeopleHost, id: string): Promise<KnownGroup> {
