@@ -78,6 +78,9 @@ const IDLE_MS = 250
  * commits.
  */
 const IDLE_STEP: Batch = []
+const rowsPerTaskMax = 1024
+
+const turn = (): Promise<void> => new Promise(afterTurn)
 
 /** Options of {@link indexedDbStorage}. */
 export interface IndexedDbStorageOptions {
@@ -170,8 +173,8 @@ class IndexedDbStorage implements Storage {
   readonly #lifecycle: Lifecycle
   readonly #commits = new GroupCommit({
     commit: batches => this.#commit(batches),
-    turn: () => new Promise(afterTurn),
-    answersPerTurn: 128
+    turn,
+    answersPerTurn: 64
   })
   readonly #reads = new ReadGroup(keys => this.#readRows(keys))
   /** Caches the sizes of rows, because a commit needs the old size of each row that it replaces. */
@@ -421,6 +424,8 @@ class IndexedDbStorage implements Storage {
       })
       const refusals = batches.map(batch => plan.admit(batch))
       const changes = this.#changesOf(plan.operations, sizes)
+      // Planning and packing thousands of rows would be too long for one task.
+      if (changes.size > rowsPerTaskMax) await turn()
       if (changes.size > 0) await freeingSpaceIfFull(() => database.commit(changes, plan.bytes))
       this.#bytes = plan.bytes
       this.#sizes.committed(plan.changed)

@@ -101,6 +101,11 @@ export class DeletedEntries {
   /** For each object that a read has returned: how many deletes this page had noted by then. */
   readonly #deletesBeforeRead = new WeakMap<object, number>()
 
+  /** True if this page remembers its delete of the entry. */
+  has(list: string, id: string): boolean {
+    return this.#byPath.size > 0 && this.#byPath.has(topOf({ list, id }).path)
+  }
+
   of(site: EntryContext, type: DataType<unknown>): EntryUndo {
     /** True if the present put may be an edit of the revived entry, and so is no certain undo. */
     let mayBeEdit = false

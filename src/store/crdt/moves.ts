@@ -69,7 +69,7 @@ export interface Amendment {
 }
 
 /** The address of an entry's root. */
-export function topOf({ list, id }: EntryContext): NodeAddress {
+export function topOf({ list, id }: Pick<EntryContext, 'list' | 'id'>): NodeAddress {
   const path = JSON.stringify([list, id])
   return { list, id, path, names: [], key: id, field: '', keyEdits: [], home: '' }
 }

@@ -21,7 +21,9 @@ export function keyBytes(key: unknown): Uint8Array {
       'ERR_KEY_TYPE',
       `a key that is an array has two parts, [list, item], got ${parts.length}.`
     )
-  return partBytes(itemKey(partBytes(parts[0]), partBytes(parts[1])))
+  const bytes = itemKey(partBytes(parts[0]), partBytes(parts[1]))
+  mustFitKey(bytes.length)
+  return bytes
 }
 
 /**
@@ -49,16 +51,17 @@ export function partBytes(key: unknown): Uint8Array {
   if (size === undefined)
     throw new StoreError('ERR_KEY_TYPE', `key must be a string or Uint8Array, got ${kindOf(key)}.`)
   if (size === 0) throw new StoreError('ERR_KEY_EMPTY', 'key is empty; give at least one byte.')
-  if (size > keyBytesMax) {
-    throw new StoreError(
-      'ERR_KEY_TOO_LARGE',
-      `key has ${size} bytes; at most ${keyBytesMax} are allowed.`,
-      {
-        details: { bytes: size, bytesMax: keyBytesMax }
-      }
-    )
-  }
+  mustFitKey(size)
   return copied(key as string | Uint8Array)
+}
+
+function mustFitKey(size: number): void {
+  if (size <= keyBytesMax) return
+  throw new StoreError(
+    'ERR_KEY_TOO_LARGE',
+    `key has ${size} bytes; at most ${keyBytesMax} are allowed.`,
+    { details: { bytes: size, bytesMax: keyBytesMax } }
+  )
 }
 
 /**

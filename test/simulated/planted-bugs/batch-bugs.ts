@@ -22,8 +22,8 @@ export const batchBugs: readonly PlantedBug[] = [
     name: 'batch-deletes-at-once',
     breaks: 'a card is deleted before its copy on the other board is acknowledged',
     file: outbox,
-    find: 'deletes > 0 && deletes < writes.length',
-    replace: 'deletes > writes.length',
+    find: 'deletes > 0 && deletes < entries.length',
+    replace: 'deletes > entries.length',
     devices: true,
     check: 'OVERTAKEN'
   },
@@ -89,8 +89,8 @@ export const batchBugs: readonly PlantedBug[] = [
     name: 'one-list-goes-in-single-file',
     breaks: 'a backlog of awaited writes to one list takes a round trip for each',
     file: sendOrder,
-    find: 'listOf(key) !== list',
-    replace: "listOf(key) !== '' + key.length",
+    find: 'listOf(each) !== list',
+    replace: "listOf(each) !== '' + each.key.length",
     foundBy
   },
   {

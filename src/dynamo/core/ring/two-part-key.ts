@@ -7,14 +7,15 @@
  * keys of a list share a prefix that no other list has. So in every storage the items of a list lie
  * side by side, in their own byte order.
  */
-import { concatBytes, partOfBytes } from '../bytes/bytes.ts'
+import { partOfBytes } from '../bytes/bytes.ts'
 
 const MARK = 0xff
 const headBytes = 3
+const noItem = new Uint8Array(0)
 
 /** What the keys of a list begin with. */
 export function listPrefix(list: Uint8Array): Uint8Array {
-  return concatBytes(Uint8Array.of(MARK, list.length >> 8, list.length), list)
+  return itemKey(list, noItem)
 }
 
 /** The reverse of {@link listPrefix}. */
@@ -24,7 +25,13 @@ export function listOfPrefix(prefix: Uint8Array): Uint8Array {
 
 /** The key of an item. */
 export function itemKey(list: Uint8Array, item: Uint8Array): Uint8Array {
-  return concatBytes(listPrefix(list), item)
+  const key = new Uint8Array(headBytes + list.length + item.length)
+  key[0] = MARK
+  key[1] = list.length >> 8
+  key[2] = list.length
+  key.set(list, headBytes)
+  key.set(item, headBytes + list.length)
+  return key
 }
 
 /**

@@ -3,10 +3,11 @@
  *
  * 1. The application's function runs, and each of its calls becomes a *step*: a function from a
  *    key's siblings to its new value. A key may have several steps.
- * 2. The running peer reads the keys, a part at a time, and calls back (`sync/requests/batch.ts`).
+ * 2. The running peer reads the keys, a page at a time, and calls back (`sync/requests/batch.ts`).
  *    The steps of each key then run in their order, and give one write.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { none } from '../../../dynamo/core/containers/short-list.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { batchBytesMax, batchWritesMax } from '../../../dynamo/core/limits.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
@@ -18,6 +19,7 @@ import { kindOf } from '../../support/text.ts'
 import type { Batch, BatchEntryOptions, BatchResult } from '../../api/batch.ts'
 import type { SiblingInfo, UpdateChange } from '../../api/requests.ts'
 import { checkRequestOptions } from '../../engine/input/options.ts'
+import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import { hasValue, PendingEdit, type PendingEdits } from '../mirror/edits.ts'
 import { leavingOut } from '../mirror/rendered-subject.ts'
 import type { BatchAnswer, BatchKey, BatchQuestion } from '../../sync/requests/batch.ts'
@@ -28,43 +30,23 @@ import type { EngineLink } from '../service/engine-link.ts'
 import type { Clearings } from './clearing.ts'
 import { entryKey, listedKey } from './collection-reads.ts'
 import {
-  changedValue,
   mustBeChange,
   type Collections,
   type EntryWriting,
   type ListHistory
 } from './collection.ts'
-import { mustNameExpiry, mustNameExpiryOfUndo } from '../../support/named-expiry.ts'
+import { CodecPut, DataTypePut, Delete, Update, type EntryCall, type Step } from './entry-steps.ts'
 import type { Writer } from '../../crdt/actors.ts'
 import type { Editor } from './editor.ts'
-import { isAtOwners, rewrites, unseenIn, type Format } from './formats.ts'
-import { json } from './json-codec.ts'
+import { rewrites } from './formats.ts'
+import { jsonText } from './json-codec.ts'
 import { mergedWithUnseen, outdatedCopy } from './put-on-copy.ts'
-
-const jsonCodec = json<unknown>()
 
 type Siblings = readonly SiblingInfo[]
 
-/** One call of `put`, `update` or `delete`, or one half of a move (`move.ts`). */
-export interface Step {
-  readonly isMove?: true
-  /** Only for the `update` of an entry. */
-  readonly isUpdate?: true
-  /** A move sets this and `expiresAtMs` in `valueAfter`, because they depend on its source. */
-  format?: Format<unknown>
-  /** The new value. `undefined` deletes, and `'unchanged'` leaves the key as it is. */
-  valueAfter(siblings: Siblings, round?: UpdateRound): Uint8Array | undefined | 'unchanged'
-  /** True for a sibling that the write must not supersede. */
-  readonly spares?: (sibling: SiblingInfo) => boolean
-  /** 0 for never. `undefined` keeps the expiry that was read. */
-  expiresAtMs?: number | undefined
-  /** What the caller has said about the expiry. */
-  expiryIntent?: ExpiryIntent | undefined
-  /** Only for the delete of an entry. */
-  readonly noteDelete?: Format<unknown>['noteDelete']
-  /** Only for an entry with a history (`CollectedBatch.tagFor`). */
-  readonly eventTag?: string | undefined
-}
+const noOptions = {}
+/** So many keys are written without a pause, however long that takes. */
+const keysWithoutPause = 16
 
 /** The steps of a key make one write, which has named its expiry if any of them has. */
 function expiryIntentOf(steps: readonly Step[]): ExpiryIntent | undefined {
@@ -75,42 +57,10 @@ function expiryIntentOf(steps: readonly Step[]): ExpiryIntent | undefined {
   return intents.includes('named') ? 'named' : intents.find(Boolean)
 }
 
-/** Refuses or marks a step that undoes a delete. `undoneMs` is its format's `expiryOfUndone`. */
-function checkUndo(step: Step, named: number | undefined, undoneMs: number | undefined): void {
-  mustNameExpiryOfUndo(named, undoneMs)
-  if (named === undefined && undoneMs === 0) step.expiryIntent = 'undo'
-}
-
-/** Lets a step that undoes a delete, and names the old expiry, keep one that a friend has set. */
-function keepExpiryInUndo(
-  step: Step,
-  edit: { siblings: Siblings; round: UpdateRound | undefined; value: unknown; writer: Writer }
-): void {
-  if (!step.expiresAtMs) return
-  const { siblings, round, value, writer } = edit
-  const expiryOver = step.format?.expiryAfterUndo?.(() => siblings, value, writer, step.expiresAtMs)
-  if (expiryOver === undefined) return
-  // `siblings` may be an outdated copy, which lacks the friend's edit.
-  step.expiresAtMs = expiryOver(round && hasValue(round.siblings) ? round.siblings : siblings)
-  step.expiryIntent = 'undo'
-}
-
 /** A key of a batch, and its steps in their order. */
 interface KeySteps {
   batchKey: BatchKey
-  readonly steps: Step[]
-}
-
-/** The entry of a collection that one call of a batch writes. */
-interface BatchEntry {
-  readonly key: Uint8Array
-  readonly list: string
-  readonly id: unknown
-  readonly format: Format<unknown>
-  readonly encode: EntryWriting['encode']
-  readonly eventTag: string | undefined
-  /** Begins an edit of the entry. */
-  readonly newWriter: () => Writer
+  steps: Step[]
 }
 
 export interface BatchDependencies {
@@ -154,22 +104,32 @@ async function collectAndWrite(
   // first waits until the screen has the batch, and `release(false)` does not wait. Only the first
   // call counts, so the one in `finally` matters only after a failure.
   const release = edits.announce(pending)
-  // The running peer calls `back` with the keys that it has read, a part at a time, and gets their
-  // writes. `from` is the index of the part's first key.
+  // The running peer calls `back` with the keys that it has read, a page at a time, and gets their
+  // writes. `from` is the index of the page's first key.
   const back = async (question: BatchQuestion): Promise<BatchAnswer> => {
     // The device's local view has the batch now.
     if (question === 'entered') {
       void release(true)
       return []
     }
-    for (const [index, { siblings, plan }] of question.rounds.entries()) {
-      // All deletes of this part are reported before any of its values is made. An app may move an
-      // entry by a put and a delete. The put can then take over the per-actor counts of the deleted
-      // entry's counters, even if the app has called `put` first.
-      batch.reportDeletesAt(question.from + index, siblings)
-      pending[question.from + index]?.setRequest(plan.requestId)
+    const { from, rounds } = question
+    const slice = new TimeSlice(engineLink.clock)
+    // All deletes of this page are reported before any of its values is made. An app may move an
+    // entry by a put and a delete. The put can then take over the per-actor counts of the deleted
+    // entry's counters, even if the app has called `put` first.
+    for (const [index, { siblings, plan }] of rounds.entries()) {
+      const paused = index < keysWithoutPause ? undefined : slice.pauseIfOver()
+      if (paused !== undefined) await paused
+      batch.reportDeletesAt(from + index, siblings)
+      pending[from + index]?.setRequest(plan.requestId)
     }
-    return question.rounds.map((round, index) => batch.writeAt(question.from + index, round))
+    const writes: (PlannedWrite | undefined)[] = []
+    for (const [index, round] of rounds.entries()) {
+      const paused = index < keysWithoutPause ? undefined : slice.pauseIfOver()
+      if (paused !== undefined) await paused
+      writes.push(batch.writeAt(from + index, round))
+    }
+    return writes
   }
   try {
     // The call begins after any running `clear` of its lists, and ends only when the follow-up
@@ -189,9 +149,11 @@ async function collectAndWrite(
 
 class CollectedBatch {
   readonly dependencies: BatchDependencies
+  readonly editor: Editor
+  /** The edits of entries that the steps have begun. */
+  readonly writers: Writer[] = []
   readonly #keySteps: KeySteps[] = []
   readonly #byName = new Map<string, KeySteps>()
-  readonly #writers: Writer[] = []
   /** The histories of the lists that the batch writes. */
   readonly #histories = new Map<string, ListHistory>()
   #steps = 0
@@ -201,6 +163,7 @@ class CollectedBatch {
 
   constructor(dependencies: BatchDependencies) {
     this.dependencies = dependencies
+    this.editor = dependencies.editor
   }
 
   get keys(): readonly BatchKey[] {
@@ -253,9 +216,9 @@ class CollectedBatch {
   reportDeletesAt(index: number, siblings: Siblings): void {
     const { steps } = this.#keySteps[index] as KeySteps
     for (const step of steps) {
-      if (step.noteDelete === undefined) continue
-      step.noteDelete(siblings)
-      if (step !== steps.at(-1)) step.format?.noteReset?.()
+      if (!step.isDelete || step.format?.noteDelete === undefined) continue
+      step.format.noteDelete(siblings)
+      if (step !== steps.at(-1)) step.format.noteReset?.()
     }
   }
 
@@ -267,6 +230,8 @@ class CollectedBatch {
     const keySteps = this.#keySteps[index] as KeySteps
     const { batchKey } = keySteps
     const write = this.#writeOf(keySteps, round)
+    // The steps have run for good, and their formats take more memory than the write.
+    keySteps.steps = []
     const bytes = write?.value?.length ?? 0
     withKeyInErrors(batchKey.key, () => mustFit(bytes))
     this.#bytes += batchKey.key.length + bytes
@@ -290,7 +255,7 @@ class CollectedBatch {
     const write = this.#runSteps(keySteps, copy ?? round.siblings, round)
     if (format === undefined || copy === undefined || write?.value === undefined) return write
     const edit = { base: copy, own: write.value }
-    const { editor } = this.dependencies
+    const { editor } = this
     const value = withKeyInErrors(keySteps.batchKey.key, () =>
       mergedWithUnseen(format, edit, round.siblings, (own, beside) => editor.sibling(own, beside))
     )
@@ -324,13 +289,13 @@ class CollectedBatch {
       if (step.spares) write = { ...write, seen: leavingOut(plan, siblings.filter(step.spares)) }
       if (step === steps.at(-1)) break
       // The next step sees this step's value as the key's only sibling.
-      current = value ? [this.dependencies.editor.sibling(value, current, expiresAtMs)] : []
+      current = value ? [this.editor.sibling(value, current, expiresAtMs)] : []
     }
     return write
   }
 
   noteSuccess(): void {
-    for (const writer of this.#writers) writer.noteSuccess()
+    for (const writer of this.writers) writer.noteSuccess()
   }
 
   /** Ends as `writing` does, once the history records of the batch's writes are stored too. */
@@ -358,111 +323,46 @@ class CollectedBatch {
     kind: keyof Batch,
     key: Uint8Array,
     writing: EntryWriting,
-    [id, valueOrChange, options]: readonly unknown[]
+    [given, valueOrChange, options]: readonly unknown[]
   ): void {
-    const { list, formats, encode } = writing
-    const entry = kind === 'delete' ? entryKey(list, id) : listedKey(list, id)
-    const format = formats(id as string, (options as BatchEntryOptions | undefined)?.expiresAt)
-    const newWriter = (): Writer => {
-      const writer = this.dependencies.editor.writer(entry, kind === 'put')
-      this.#writers.push(writer)
-      return writer
-    }
-    const target = { key, list, id, format, encode, eventTag: this.tagFor(writing), newWriter }
-    switch (kind) {
-      case 'put':
-        return this.#addEntryPut(target, valueOrChange, options)
-      case 'update':
-        return this.#addEntryUpdate(target, valueOrChange, options)
-      case 'delete':
-        return this.#addEntryDelete(target)
-    }
+    const id = given as string
+    if (kind !== 'delete') listedKey(writing.list, id)
+    if (kind === 'update') mustBeChange(valueOrChange)
+    const takesContext = kind === 'put' && writing.encode !== undefined
+    const expiresAtMs = kind === 'delete' ? undefined : this.#expiryOf(options, takesContext)
+    const { expiresAt, context } = (options ?? noOptions) as BatchEntryOptions
+    const eventTag = this.tagFor(writing)
+    const call = { batch: this, writing, id, expiresAt, expiresAtMs, eventTag }
+    if (kind === 'put') return this.#addEntryPut(key, call, valueOrChange, context)
+    this.add(
+      { key, waitPolicy: this.#waitPolicy(kind, key) },
+      kind === 'update' ? new Update(call, valueOrChange as () => unknown) : new Delete(call)
+    )
   }
 
-  #addEntryPut(
-    { key, list, id, format, encode, eventTag, newWriter }: BatchEntry,
-    value: unknown,
-    options: unknown
-  ): void {
-    const { editor } = this.dependencies
-    const expiresAtMs = this.#expiryOf(options, encode && 'batch put')
-    const { context } = (options ?? {}) as BatchEntryOptions
-    this.dependencies.collections.dropped.notePut(list, id, value)
-    format.notePut?.(value)
-    // The value is copied now, because the caller may change it before the key has been read.
-    const bytes = encode === undefined ? jsonCodec.encode(value) : encode(value)
-    // A collection with a codec has `encode`, and its bytes are final now. A data type has none,
-    // and its bytes are made later, from the siblings.
-    const finalBytes = encode && (format.sealed?.(bytes) ?? valueBytes(bytes))
-    const valueAfter: Step['valueAfter'] = finalBytes
-      ? constantStep(finalBytes, format.check, context === undefined)
-      : (siblings, round) => {
-          const given = jsonCodec.decode(bytes)
-          checkUndo(step, expiresAtMs, format.expiryOfUndone?.(siblings, given))
-          const writer = newWriter()
-          keepExpiryInUndo(step, { siblings, round, value: given, writer })
-          return format.write(siblings, given, writer)
-        }
-    // A data type can store a value in fewer bytes than its JSON has, so only half of those count
-    // here. `writeAt` counts the real bytes.
-    this.#copiedBytes += finalBytes?.length ?? bytes.length / 2
+  /** The value is copied now, because the caller may change it before the key has been read. */
+  #addEntryPut(key: Uint8Array, call: EntryCall, value: unknown, context: unknown): void {
+    const { collections, edits } = this.dependencies
+    const { list, encode } = call.writing
+    collections.dropped.notePut(list, call.id, value)
     const batchKey: BatchKey =
       context === undefined
-        ? { key, waitPolicy: this.dependencies.edits.isShown(key) ? 'never' : 'if-known' }
+        ? { key, waitPolicy: edits.isShown(key) ? 'never' : 'if-known' }
         : { key, context: contextInput(context) }
-    const covered = editor.siblingsCovered(entryKey(list, id), context)
-    const step: Step = {
-      valueAfter: withNamedExpiry(valueAfter, expiresAtMs, covered, editor),
-      expiresAtMs: expiresAtMs ?? 0,
-      expiryIntent: expiresAtMs === undefined ? 'omitted' : 'named',
-      format,
-      eventTag
+    if (encode !== undefined) {
+      const covered = this.editor.siblingsCovered(entryKey(list, call.id), context)
+      const step = new CodecPut(call, value, covered, context !== undefined)
+      this.#copiedBytes += step.bytes.length
+      return this.add(batchKey, step)
     }
-    if (finalBytes) checkUndo(step, expiresAtMs, format.expiryOfUndone?.(covered, value))
+    const json = jsonText(value)
+    const step = new DataTypePut(call, value, none, json)
+    // Whether a put undoes a delete depends on what this tab had read when the put was called.
+    if (collections.deleted.has(list, call.id)) step.openFormat()
+    // A data type can store a value in fewer bytes than its JSON has, so only half of those count
+    // here. `writeAt` counts the real bytes.
+    this.#copiedBytes += json.length / 2
     this.add(batchKey, step)
-  }
-
-  #addEntryUpdate(
-    { key, format, eventTag, newWriter }: BatchEntry,
-    change: unknown,
-    options: unknown
-  ): void {
-    mustBeChange(change)
-    const expiresAtMs = this.#expiryOf(options)
-    const valueAfter: Step['valueAfter'] = (siblings, round) => {
-      const value = changedValue(format, change as (value: unknown) => unknown, siblings)
-      if (value === undefined) return 'unchanged'
-      // An update that follows a delete in its batch finds no expiry to keep.
-      if (!hasValue(siblings))
-        mustNameExpiry(expiresAtMs, round?.siblings ?? [], this.dependencies.editor.nowMs)
-      checkUndo(step, expiresAtMs, format.expiryOfUndone?.(siblings, value))
-      const writer = newWriter()
-      keepExpiryInUndo(step, { siblings, round, value, writer })
-      const bytes = format.write(siblings, value, writer, round?.isKept)
-      // An update that leaves the owners' value as it is writes nothing. Such a write would bring
-      // the entry back if someone else had deleted it concurrently.
-      const isStored =
-        format.statesChanges === true &&
-        siblings.some(sibling => sibling.value === bytes) &&
-        siblings.every(isAtOwners)
-      return isStored && expiresAtMs === undefined ? 'unchanged' : bytes
-    }
-    const step: Step = { valueAfter, expiresAtMs, format, eventTag, isUpdate: true }
-    this.add({ key, waitPolicy: this.#waitPolicy('update', key) }, step)
-  }
-
-  #addEntryDelete({ key, format, eventTag }: BatchEntry): void {
-    const valueAfter: Step['valueAfter'] = siblings => {
-      // An entry that this tab cannot decrypt is not deleted.
-      const error = format.sealed === undefined ? undefined : format.read(siblings).error
-      if (error?.code === 'ERR_DECRYPTION') throw error
-      format.check?.(siblings)
-      return undefined
-    }
-    this.add(
-      { key, waitPolicy: this.#waitPolicy('delete', key) },
-      { valueAfter, noteDelete: format.noteDelete, format, eventTag }
-    )
   }
 
   /**
@@ -486,7 +386,7 @@ class CollectedBatch {
         this.#copiedBytes += value.length
         return this.add(
           { key, context },
-          { valueAfter: constantStep(value), expiresAtMs: expiresAtMs ?? 0, expiryIntent }
+          { valueAfter: () => value, expiresAtMs: expiresAtMs ?? 0, expiryIntent }
         )
       }
       case 'update': {
@@ -537,51 +437,9 @@ class CollectedBatch {
     existing.steps.push(step)
   }
 
-  #expiryOf(
-    options: unknown,
-    kind: 'batch write' | 'batch put' = 'batch write'
-  ): number | undefined {
+  #expiryOf(options: unknown, takesContext = false): number | undefined {
+    const kind = takesContext ? 'batch put' : 'batch write'
     return checkRequestOptions(this.dependencies.engineLink.options, kind, options).expiresAtMs
-  }
-}
-
-/**
- * Returns a step that always writes `value`. It is made outside the caller's scope, so that its
- * closure keeps no other copy of the value alive. `check` gets the siblings only with
- * `checksSiblings`, because a put with a context has read none.
- */
-function constantStep(
-  value: Uint8Array,
-  check?: Format<unknown>['check'],
-  checksSiblings = false
-): Step['valueAfter'] {
-  return siblings => {
-    check?.(checksSiblings ? siblings : undefined, value)
-    return value
-  }
-}
-
-/**
- * Wraps the step of a put, so that it throws if the put replaces an expiring value and names no
- * `expiresAt`. A put with a context reads no siblings, so `covered` has the siblings that its
- * context covers.
- */
-function withNamedExpiry(
-  valueAfter: Step['valueAfter'],
-  expiresAtMs: number | undefined,
-  covered: Siblings,
-  editor: Editor
-): Step['valueAfter'] {
-  return (siblings, round) => {
-    // The step may run on the device's outdated copy, or on no value because an earlier step has
-    // deleted it. What the write replaces is then still `round.siblings`, so their expiry counts.
-    const isIndirect = siblings === round?.copy || !hasValue(siblings)
-    const replaced = round !== undefined && isIndirect ? round.siblings : siblings
-    // If an earlier step has run on the copy, its result lacks an expiry that Ben has added since.
-    const unseen = round?.copy === undefined ? [] : unseenIn(round.siblings, round.copy)
-    mustNameExpiry(expiresAtMs, [...covered, ...replaced], editor.nowMs)
-    mustNameExpiry(expiresAtMs, unseen, editor.nowMs)
-    return valueAfter(siblings, round)
   }
 }
 

@@ -126,7 +126,7 @@ export class Collections {
    */
   readonly writings: WeakMap<object, EntryWriting> = new WeakMap()
   readonly #counts = new KnownCounts()
-  readonly #deleted = new DeletedEntries()
+  readonly deleted: DeletedEntries = new DeletedEntries()
   readonly #codecUndo = new CodecUndo()
   readonly dropped: DroppedFields = new DroppedFields(list =>
     this.#dependencies.notices.fieldsDropped(list)
@@ -308,7 +308,7 @@ export class Collections {
         type.shape === undefined
           ? undefined
           : this.#fields.of(entry, type, definition.version ?? 1),
-        this.#deleted.of(entry, type),
+        this.deleted.of(entry, type),
         sighting => this.#dependencies.strays.notice([list, id], sighting)
       )
     })

@@ -19,9 +19,14 @@ import { kindOf, reasonOf, textOf, utf8 } from '../../support/text.ts'
  */
 export function json<Value = Json>(..._json: OnlyJson<Value>): Codec<Value> {
   return {
-    encode: value => utf8(checked(value, false, JSON.stringify)),
+    encode: value => utf8(jsonText(value)),
     decode: bytes => decodeJson(bytes) as Value
   }
+}
+
+/** The text that {@link json} stores. It throws for the same values. */
+export function jsonText(value: unknown): string {
+  return checked(value, false, JSON.stringify)
 }
 
 /**
@@ -52,7 +57,7 @@ function checked<Result>(
   convert: (value: unknown) => Result
 ): Result {
   try {
-    check(value, '$', [], takesMinusZero)
+    check(value, { ancestors: [], names: [], takesMinusZero })
     return convert(value)
   } catch (error) {
     if (error instanceof StoreError) throw error
@@ -77,21 +82,24 @@ function decodeJson(bytes: Uint8Array): unknown {
   )
 }
 
-function check(
-  value: unknown,
-  path: string,
-  ancestors: readonly object[],
-  takesMinusZero: boolean
-): void {
+/** Where a check is within a value. Most checks pass, so the path is spelled only for an error. */
+interface Walk {
+  readonly ancestors: object[]
+  /** For each ancestor, the name or index of the property that is being checked. */
+  readonly names: (string | number)[]
+  readonly takesMinusZero: boolean
+}
+
+function check(value: unknown, walk: Walk): void {
   if (value === null || typeof value === 'boolean' || typeof value === 'string') return
   if (typeof value === 'number') {
-    if (!Number.isFinite(value)) throw notSerializable(path, String(value))
-    if (Object.is(value, -0) && !takesMinusZero) throw notSerializable(path, '-0')
+    if (!Number.isFinite(value)) throw notSerializable(walk, String(value))
+    if (Object.is(value, -0) && !walk.takesMinusZero) throw notSerializable(walk, '-0')
     return
   }
-  if (typeof value !== 'object') throw notSerializable(path, kindOf(value))
-  if (ancestors.includes(value)) throw notSerializable(path, 'a cycle')
-  if (ancestors.length >= jsonDepthMax) {
+  if (typeof value !== 'object') throw notSerializable(walk, kindOf(value))
+  if (walk.ancestors.includes(value)) throw notSerializable(walk, 'a cycle')
+  if (walk.ancestors.length >= jsonDepthMax) {
     throw new StoreError(
       'ERR_VALUE_TOO_DEEP',
       `The value is nested deeper than ${jsonDepthMax} levels.`,
@@ -100,35 +108,34 @@ function check(
       }
     )
   }
-  checkProperties(value, path, [...ancestors, value], takesMinusZero)
+  checkProperties(value, walk)
 }
 
-function checkProperties(
-  value: object,
-  path: string,
-  ancestors: readonly object[],
-  takesMinusZero: boolean
-): void {
+function checkProperties(value: object, walk: Walk): void {
   if (typeof Reflect.get(value, 'toJSON') === 'function')
-    throw notSerializable(path, 'an object with toJSON')
+    throw notSerializable(walk, 'an object with toJSON')
   if (Object.getOwnPropertySymbols(value).length > 0)
-    throw notSerializable(path, 'an object with symbols for names')
-  if (Array.isArray(value)) {
-    if (Object.keys(value).length !== value.length)
-      throw notSerializable(path, 'an array with holes or names')
-    for (let index = 0; index < value.length; index++)
-      check(value[index], `${path}[${index}]`, ancestors, takesMinusZero)
-    return
-  }
+    throw notSerializable(walk, 'an object with symbols for names')
+  const names = Object.keys(value)
+  const isArray = Array.isArray(value)
+  if (isArray && names.length !== value.length)
+    throw notSerializable(walk, 'an array with holes or names')
   const prototype: unknown = Object.getPrototypeOf(value)
-  if (prototype !== Object.prototype && prototype !== null)
-    throw notSerializable(path, 'an instance of a class')
-  for (const [name, property] of Object.entries(value)) {
-    if (property !== undefined) check(property, `${path}.${name}`, ancestors, takesMinusZero)
+  if (!isArray && prototype !== Object.prototype && prototype !== null)
+    throw notSerializable(walk, 'an instance of a class')
+  walk.ancestors.push(value)
+  for (let index = 0; index < names.length; index++) {
+    const name = isArray ? index : (names[index] as string)
+    const property = (value as Record<string | number, unknown>)[name]
+    walk.names.push(name)
+    if (isArray || property !== undefined) check(property, walk)
+    walk.names.pop()
   }
+  walk.ancestors.pop()
 }
 
-function notSerializable(path: string, what: string): StoreError {
+function notSerializable({ names }: Walk, what: string): StoreError {
+  const path = `$${names.map(name => (typeof name === 'number' ? `[${name}]` : `.${name}`)).join('')}`
   return new StoreError(
     'ERR_VALUE_NOT_SERIALIZABLE',
     `The value at ${path} is ${what}, which JSON cannot hold.`,

@@ -76,6 +76,8 @@ export interface ShownEntry {
 /** The context of an edit that the running peer has not got yet. */
 export const noContext: Context = new Uint8Array(0)
 
+const nowhere: ReadonlySet<Mirror> = new Set()
+
 export class PendingEdit {
   readonly key: Uint8Array
   /** The entry as it is shown after this edit; `undefined` while that is not known. */
@@ -113,7 +115,7 @@ export class PendingEdit {
   /** This is called whenever the edit has got a new result. */
   onResult: (() => void) | undefined
   /** The mirrors that have received the edit. */
-  readonly arrivedIn = new Set<Mirror>()
+  arrivedIn: ReadonlySet<Mirror> = nowhere
   #request: string | undefined
 
   constructor(key: Uint8Array) {
@@ -132,6 +134,10 @@ export class PendingEdit {
     this.#request = withoutValue(folded(request))
   }
 
+  arrive(mirror: Mirror): void {
+    this.arrivedIn = new Set(this.arrivedIn).add(mirror)
+  }
+
   isAmong(siblings: Siblings): boolean {
     return siblings.some(({ requestId }) => withoutValue(requestId as RequestId) === this.#request)
   }
@@ -148,6 +154,7 @@ export class PendingEdits {
 
   /** What this tab's live values show of a key; `undefined` if none of them would show it. */
   shown(key: Uint8Array): ShownEntry | undefined {
+    if (!this.isShown(key)) return undefined
     const queue = this.#queues.get(toMapKey(key)) ?? []
     const all = this.#mirrorsOf(key)
       .filter(([mirror]) => showsEdits(mirror))
@@ -269,7 +276,7 @@ export class PendingEdits {
     if (queue === undefined) return
     const { siblings } = item
     const last = queue.findLastIndex(edit => edit.isAmong(siblings))
-    for (const edit of queue.slice(0, last + 1)) edit.arrivedIn.add(mirror)
+    for (const edit of queue.slice(0, last + 1)) edit.arrive(mirror)
   }
 
   /**
@@ -280,7 +287,7 @@ export class PendingEdits {
    */
   onNewMirror(mirror: Mirror): void {
     for (const queue of this.#queues.values())
-      for (const { arrivedIn } of queue) if (arrivedIn.size > 0) arrivedIn.add(mirror)
+      for (const edit of queue) if (edit.arrivedIn.size > 0) edit.arrive(mirror)
   }
 
   async #succeeded(edit: PendingEdit): Promise<void> {
@@ -318,7 +325,7 @@ export class PendingEdits {
 
   #add(edit: PendingEdit): void {
     const key = toMapKey(edit.key)
-    this.#queues.set(key, [...(this.#queues.get(key) ?? []), edit])
+    this.#queues.set(key, this.#queues.get(key)?.concat(edit) ?? [edit])
   }
 
   #remove(edit: PendingEdit, removesToo: RemovesToo): void {

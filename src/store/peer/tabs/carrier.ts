@@ -29,7 +29,7 @@ import { numberedRequest } from '../../../dynamo/core/request-names.ts'
 import type { KeyInfo } from '../../api/status.ts'
 import { waitOf, type CheckedScope } from '../../engine/input/call-input.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
-import { scopesOf, scopesOfClear } from '../../sync/outbox/sync-scopes.ts'
+import { scopesOf, scopesOfClear, scopesOfKeys } from '../../sync/outbox/sync-scopes.ts'
 import type { BatchAnswer } from '../../sync/requests/batch.ts'
 import { commitAllowanceMs } from '../../engine/runtime/progress.ts'
 import { untilAborted } from '../../support/wait.ts'
@@ -282,7 +282,7 @@ function writes(tab: Tab): SpecialCalls {
   const trackSyncState = async <Result>(
     scope: CheckedScope,
     writing: Promise<Result>,
-    scopes?: readonly string[]
+    scopes = (): readonly string[] => scopesOf(scope)
   ): Promise<Result> => {
     // The write is lost if the page is closed before the engine has it, so the engine starts now.
     tab.headStart.end()
@@ -290,8 +290,8 @@ function writes(tab: Tab): SpecialCalls {
     // this tab holds the state `'saving'` only if it becomes a follower before the answer.
     const release =
       tab.direct === undefined
-        ? tab.sync.hold('saving', scopes ?? scopesOf(scope))
-        : tab.sync.holdOnceFollowing(() => scopes ?? scopesOf(scope))
+        ? tab.sync.hold('saving', scopes())
+        : tab.sync.holdOnceFollowing(scopes)
     try {
       return await writing
     } catch (error) {
@@ -360,7 +360,7 @@ function writes(tab: Tab): SpecialCalls {
           beforeResending
         })
       )
-      return trackSyncState({}, writing, [...new Set(keys.flatMap(({ key }) => scopesOf({ key })))])
+      return trackSyncState({}, writing, () => scopesOfKeys(keys.map(({ key }) => key)))
     },
     clear: ({ back }, lists, request, showsPages) => {
       // A clear has no request id, but `requestId: () => ''` marks it as a write all the same. That
@@ -374,7 +374,7 @@ function writes(tab: Tab): SpecialCalls {
           beforeResending
         })
       )
-      return trackSyncState({ list: lists[0] as Uint8Array }, clearing, scopesOfClear(lists))
+      return trackSyncState({ list: lists[0] as Uint8Array }, clearing, () => scopesOfClear(lists))
     },
     writeFailed: (_, scope) => recordFailure(scope)
   }

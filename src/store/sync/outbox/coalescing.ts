@@ -39,6 +39,7 @@ export class Coalescing {
   replacedBy(entry: OutboxEntry, write: Write): readonly OutboxEntry[] {
     const { entries, dependents } = this.#steps
     const seen = entries.of(entry.name).filter(other => entry.hasSeen(other))
+    if (seen.length === 0) return seen
     for (const other of seen)
       if (!other.endsStep && this.#isStep(entry, write, other)) this.#endStep(other)
     // In a batch of puts and deletes (`batch > 0`), a delete is sent only if all the puts succeed.

@@ -57,7 +57,7 @@ export class Drafts {
     const stopReason = this.#steps.stopReason()
     if (stopReason !== undefined) throw stopReason
     // An entry is sent after those of lower ranks. A draft needs a rank too, in case it is sent.
-    draft.rank = this.#steps.entries.at.waiting.order.rankFor([draft.key])
+    draft.rank = this.#steps.entries.at.waiting.order.rankFor([draft])
     draft.callRecords = calls.map(call =>
       this.#steps.deduplication.recordOf(call, write.key, write.request)
     )

@@ -73,10 +73,10 @@ class UndeliveredEntries extends StageEntries {
 
   override add(entry: OutboxEntry): void {
     super.add(entry)
-    for (const scope of sharedScopesOf(entry.key)) {
-      const entries = this.#byScope.get(scope) ?? new InFlightMap<number, OutboxEntry>()
+    for (const scope of sharedScopesOf(entry.name)) {
+      let entries = this.#byScope.get(scope)
+      if (entries === undefined) this.#byScope.set(scope, (entries = new InFlightMap()))
       entries.set(entry.number, entry)
-      this.#byScope.set(scope, entries)
     }
     if (entry.batch === 0) return
     const batch = this.#byBatch.get(entry.batch) ?? { puts: new Set(), deletes: new Set() }
@@ -86,7 +86,7 @@ class UndeliveredEntries extends StageEntries {
 
   override delete(entry: OutboxEntry): void {
     super.delete(entry)
-    for (const scope of sharedScopesOf(entry.key)) {
+    for (const scope of sharedScopesOf(entry.name)) {
       const entries = this.#byScope.get(scope)
       if (entries?.delete(entry.number) === true && entries.size === 0) this.#byScope.delete(scope)
     }

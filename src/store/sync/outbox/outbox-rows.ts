@@ -65,7 +65,8 @@ interface RowUpdate {
   readonly entry: OutboxEntry
   readonly hasRow: boolean
   readonly replaced: readonly OutboxEntry[]
-  readonly operations: readonly StorageOperation[]
+  /** `undefined` until the rows are encoded. */
+  operations: readonly StorageOperation[] | undefined
 }
 
 export class OutboxRows {
@@ -302,7 +303,11 @@ export class OutboxRows {
       const group = (this.#groups.get(entry.number) ?? [entry]).filter(each => this.#isDirty(each))
       for (const each of group) bytes += each.bytes
       count += group.length
-      groups.push(group.map(each => this.#beginUpdate(each)))
+      const updates = group.map(each => this.#beginUpdate(each))
+      // The rows of a large batch are encoded in steps, by `#write`. A row may then show a later
+      // state of its entry, which is not sent before this commit has ended.
+      if (updates.length <= writesPerStep) for (const update of updates) this.#encoded(update)
+      groups.push(updates)
     }
     return groups
   }
@@ -316,24 +321,31 @@ export class OutboxRows {
     this.#groups.delete(number)
   }
 
-  /** Takes a dirty entry into the current commit, and encodes its rows as the entry is now. */
+  /** Takes a dirty entry into the current commit. */
   #beginUpdate(entry: OutboxEntry): RowUpdate {
     this.#clearDirty(entry)
     this.#writing.add(entry.number)
     const hasRow = this.#dependencies.needsRow(entry)
     const replaced = this.#replaced.get(entry.number) ?? []
     this.#dependencies.invariants.assert(
-      !hasRow || !hasProvisionalDots(entry.seen.context),
-      'a stored write has seen real dots only'
-    )
-    this.#dependencies.invariants.assert(
       !replaced.includes(entry),
       'the commit that stores an entry does not delete it'
+    )
+    return { entry, hasRow, replaced, operations: undefined }
+  }
+
+  /** Encodes the rows of an update as its entry is now, unless that is done. */
+  #encoded(update: RowUpdate): readonly StorageOperation[] {
+    const { entry, hasRow, replaced } = update
+    if (update.operations !== undefined) return update.operations
+    this.#dependencies.invariants.assert(
+      !hasRow || !hasProvisionalDots(entry.seen.context),
+      'a stored write has seen real dots only'
     )
     const operations = this.#operationsOf(entry, hasRow)
     // `false` is `hasRow`, so the rows of the replaced entries are deleted.
     for (const other of replaced) operations.push(...this.#operationsOf(other, false))
-    return { entry, hasRow, replaced, operations }
+    return (update.operations = operations)
   }
 
   #operationsOf(entry: OutboxEntry, hasRow: boolean): StorageOperation[] {
@@ -366,13 +378,15 @@ export class OutboxRows {
     const { clock } = this.#dependencies
     const bytes = changes.reduce((sum, { entry, hasRow }) => sum + (hasRow ? entry.bytes : 0), 0)
     this.progressMs = clock.monotonicMs() + commitAllowanceMs(changes.length, bytes)
-    // Yields to the event loop between encoding a large batch and storing it.
-    if (changes.length > writesPerStep) await pause(clock, 0)
+    const operations: StorageOperation[] = []
+    const encoding = inSteps(clock, changes, each => operations.push(...this.#encoded(each)))
+    // Storing a large batch gets a task of its own too.
+    if (encoding !== undefined) await encoding.then(() => pause(clock, 0))
     if (this.#dependencies.invariants.broken !== undefined)
       return this.#dependencies.invariants.broken
     try {
       await this.#dependencies.deduplication.write(
-        changes.flatMap(({ operations }) => operations),
+        operations,
         changes.flatMap(({ entry }) => entry.callRecords)
       )
     } catch (cause) {

@@ -335,7 +335,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.mustHaveCapacity(entry.bytes, replaced)
     if (replaced.length > 0 && entry.hasCallersRequestId)
       entry = this.maker.withFreshRequestId(entry)
-    entry.rank = this.entries.at.waiting.order.rankFor([entry.key])
+    entry.rank = this.entries.at.waiting.order.rankFor([entry])
     if (options.call !== undefined)
       entry.callRecords = [this.deduplication.recordOf(options.call, write.key, write.request)]
     if (draft !== undefined) passOnChange(this.#dependencies.protocol.peerId, draft, entry)
@@ -376,7 +376,7 @@ export class Outbox implements Overlay, SendingOutbox {
     if (this.#stopReason !== undefined) throw this.#stopReason
     const entries = writes.map(write => this.maker.entryOf(write))
     if (entries.some(entry => this.#hasTooManySiblings(entry))) throw tooManyUnsentSiblings()
-    this.#rankBatch(entries, writes)
+    this.#rankBatch(entries)
     const replaced = entries.map((entry, index) =>
       this.#coalescing.replacedBy(entry, writes[index] as Write)
     )
@@ -403,11 +403,11 @@ export class Outbox implements Overlay, SendingOutbox {
    * later rank, so that they are sent after the puts. That rank also identifies the batch. Any
    * other batch needs no id, and has 0.
    */
-  #rankBatch(entries: readonly OutboxEntry[], writes: readonly Write[]): void {
+  #rankBatch(entries: readonly OutboxEntry[]): void {
     const { order } = this.entries.at.waiting
-    const rank = order.rankFor(writes.map(({ key }) => key))
-    const deletes = writes.filter(({ value }) => value === undefined).length
-    const hasPutsAndDeletes = deletes > 0 && deletes < writes.length
+    const rank = order.rankFor(entries)
+    const deletes = entries.filter(({ value }) => value === undefined).length
+    const hasPutsAndDeletes = deletes > 0 && deletes < entries.length
     const batch = hasPutsAndDeletes ? order.newRank() : 0
     for (const entry of entries) {
       entry.batch = batch
@@ -433,6 +433,7 @@ export class Outbox implements Overlay, SendingOutbox {
    */
   #hasTooManySiblings(entry: OutboxEntry): boolean {
     const others = this.entries.of(entry.name)
+    if (others.length < siblingsMax) return false
     const unseen = others.filter(
       other => other.stage === 'waiting' && !other.endsStep && !entry.hasSeen(other)
     )

@@ -239,7 +239,7 @@ export class Rebasing {
     // original id here.
     rest.value = encodeStore(storeOfWrite(value, request))
     rest.change = { ...change, leaves: removals }
-    rest.rank = this.#steps.entries.at.waiting.order.rankFor([entry.key])
+    rest.rank = this.#steps.entries.at.waiting.order.rankFor([entry])
     rest.mayBeStoredElsewhere = true
     if (formerDot !== undefined) rest.nameFormerDot(formerDot)
     // The entry's own change keeps those paths, but no longer removes any dot there.

@@ -13,21 +13,19 @@
  * (`sender.ts`) asks this class which ranks are due. To save round trips, it may also send a higher
  * rank early, through the *pipeline*, where a server keeps the order (`pipeline.ts`).
  */
-import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { Counts } from '../../../dynamo/core/containers/counts.ts'
 import { DeadlineQueue } from '../../../dynamo/core/containers/deadline-queue.ts'
-import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { OutboxEntry } from './entry.ts'
 
 /** How long the writes of a list may go on failing before higher ranks stop waiting for them. */
 const failingMsMax = 5000
 
 /**
- * The list of a key, by {@link toMapKey}. All plain keys, which are in no list, count as one list.
+ * The list of an entry, by `toMapKey`. All plain keys, which are in no list, count as one list.
  */
-export function listOf(key: Uint8Array): string {
-  const list = partsOf(key)?.[0]
-  return list === undefined ? '' : toMapKey(list)
+export function listOf({ name }: Pick<OutboxEntry, 'name'>): string {
+  return listNameOf(name) ?? ''
 }
 
 /** `someKeys` returns keys of at most this many lists. A coordinator is chosen by those keys. */
@@ -100,9 +98,9 @@ export class SendOrder {
     return keys
   }
 
-  /** The rank for writes of these keys that are made now. */
-  rankFor(keys: readonly Uint8Array[]): number {
-    const mustWait = this.#resolvedLists.some(list => keys.some(key => listOf(key) !== list))
+  /** The rank for these entries, which are made now. */
+  rankFor(entries: readonly OutboxEntry[]): number {
+    const mustWait = this.#resolvedLists.some(list => entries.some(each => listOf(each) !== list))
     return mustWait ? this.newRank() : this.#lastRank
   }
 
@@ -123,9 +121,9 @@ export class SendOrder {
   }
 
   /** Call when the call of an entry has ended before the owners acknowledged its write. */
-  resolved({ rank, key }: OutboxEntry): void {
-    if (rank < this.#lastRank || this.#resolvedLists.length > 1) return
-    const list = listOf(key)
+  resolved(entry: OutboxEntry): void {
+    if (entry.rank < this.#lastRank || this.#resolvedLists.length > 1) return
+    const list = listOf(entry)
     if (!this.#resolvedLists.includes(list)) this.#resolvedLists = [...this.#resolvedLists, list]
   }
 
@@ -135,15 +133,16 @@ export class SendOrder {
    */
   add(entry: OutboxEntry): void {
     if (entry.isDependent) return
-    const list = listOf(entry.key)
-    this.#blocking.set(list, (this.#blocking.get(list) ?? new Set<OutboxEntry>()).add(entry))
+    const list = listOf(entry)
+    if (this.#blocking.get(list)?.add(entry) === undefined)
+      this.#blocking.set(list, new Set([entry]))
     this.#ranks.add(entry)
     this.#unsentRanks.add(entry)
   }
 
   /** Call when the entry has gone into the pipeline. */
   sent(entry: OutboxEntry): void {
-    if (this.#blocking.get(listOf(entry.key))?.has(entry) !== true) return
+    if (this.#blocking.get(listOf(entry))?.has(entry) !== true) return
     this.#sent.add(entry)
     this.#unsentRanks.delete(entry)
   }
@@ -155,7 +154,7 @@ export class SendOrder {
 
   /** Stops the entry from blocking others. If it still waits, it keeps its own rank. */
   delete(entry: OutboxEntry): void {
-    const list = listOf(entry.key)
+    const list = listOf(entry)
     const blocking = this.#blocking.get(list)
     if (blocking?.delete(entry) !== true) return
     this.#ranks.delete(entry)
@@ -168,8 +167,8 @@ export class SendOrder {
    * fail for days, and must not stop the writes of other lists. So once a list has failed for
    * `failingMsMax`, its entries no longer block higher ranks.
    */
-  failed({ key }: OutboxEntry, nowMs: number): void {
-    const list = listOf(key)
+  failed(failing: OutboxEntry, nowMs: number): void {
+    const list = listOf(failing)
     const sinceMs = this.#failingSinceMs.get(list) ?? nowMs
     this.#failingSinceMs.set(list, sinceMs)
     if (nowMs - sinceMs < failingMsMax) return
@@ -177,8 +176,8 @@ export class SendOrder {
   }
 
   /** Call when the owners have given their final answer to an entry. */
-  answered({ key }: OutboxEntry): void {
-    if (this.#failingSinceMs.size > 0) this.#failingSinceMs.delete(listOf(key))
+  answered(entry: OutboxEntry): void {
+    if (this.#failingSinceMs.size > 0) this.#failingSinceMs.delete(listOf(entry))
   }
 
   /** Call when the device reaches nobody. The failures so far were probably those of its link. */

@@ -79,6 +79,11 @@ const bytesPerMsMin = { first: 16, ever: 2 } as const
 const smallBytesMax = 4096
 /** So many writes in flight indicate a bulk write. No user types into so many keys at once. */
 export const streamWritesMin = 12
+/**
+ * The most by which the attempts in flight grow in one task. A full replica coordinates its writes
+ * itself, so a whole window of them would hold a page's main thread for too long.
+ */
+const burstMax = 64
 /** Attempts after which "forbidden" is final, although this device's ticket has the grant. */
 const forbiddenTriesMax = 6
 /**
@@ -190,6 +195,9 @@ export class Sender {
   readonly #unverified = new WeakSet<OutboxEntry>()
   readonly #rateLimiter = new WriteRateLimiter()
   #cancelThrottle: (() => void) | undefined
+  /** By how many attempts those in flight have grown since the last pause. */
+  #burst = 0
+  #cancelBurstPause: (() => void) | undefined
   /** The number of pauses in a row, which sets the length of the next one. */
   #backoffsInARow = 0
   /** Cancels the timer that ends the pause. */
@@ -275,6 +283,7 @@ export class Sender {
   stop(): void {
     this.#isStopped = true
     this.#cancelThrottle?.()
+    this.#cancelBurstPause?.()
     this.#cancelBackoff?.()
   }
 
@@ -339,6 +348,7 @@ export class Sender {
   #startRequests(): void {
     while (!this.#isStopped && this.#dependencies.connectivity.isReaching) {
       if (this.#inFlight.size >= outboxInFlightMax) return
+      if (this.#burst >= burstMax) return this.#pauseBurst()
       const waitMs = this.#rateLimiter.waitMs(
         this.#dependencies.tickets?.held?.terms,
         this.#dependencies.clock.monotonicMs()
@@ -375,6 +385,14 @@ export class Sender {
     if (flight === undefined && isWaiting && entry.rank > this.#order.firstRank)
       this.#notPipelined.add(entry.rank, entry.name)
     else void this.#attempt(entry, flight)
+  }
+
+  #pauseBurst(): void {
+    this.#cancelBurstPause ??= this.#dependencies.clock.schedule(0, () => {
+      this.#cancelBurstPause = undefined
+      this.#burst = 0
+      this.#startRequests()
+    })
   }
 
   /**
@@ -420,6 +438,7 @@ export class Sender {
   async #attempt(entry: OutboxEntry, flight: Flight | undefined): Promise<void> {
     const { name, bytes, state, receipt } = entry
     this.#inFlight.add(name)
+    this.#burst++
     const sinceMs = this.#dependencies.clock.monotonicMs()
     this.#window.begun(bytes)
     this.#rateLimiter.sent(entry.stage === 'waiting' ? bytes : 0)
@@ -436,6 +455,7 @@ export class Sender {
     // Ends the flight as unacknowledged, unless `#send` has ended it with the owners' answer.
     if (flight !== undefined) this.#pipeline.ended(flight, false)
     this.#inFlight.delete(name)
+    this.#burst = Math.max(this.#burst - 1, 0)
     const isDone = result === 'done'
     this.#window.ended(bytes, this.#dependencies.clock.monotonicMs() - sinceMs, isDone)
     if (isDone) this.#attemptDone(entry, state.stage === 'waiting')
@@ -617,14 +637,14 @@ export class Sender {
     // Offline, a user deleted an item of a full list and added another. Different keys are sent
     // side by side, so the addition may have overtaken the delete that makes space for it. If no
     // such delete waits, one may have been answered just now, so the write gets one more try.
-    return this.#hasSendableDeleteIn(listOf(entry.key)) || failures === 0
+    return this.#hasSendableDeleteIn(listOf(entry)) || failures === 0
   }
 
   /** A delete that waits for the puts of its batch does not count: it may wait for this write. */
   #hasSendableDeleteIn(list: string): boolean {
     const { entries } = this.#outbox
-    for (const { value, key, name } of entries.at.waiting.entries.values()) {
-      if (value !== undefined || listOf(key) !== list) continue
+    for (const { value, name } of entries.at.waiting.entries.values()) {
+      if (value !== undefined || listOf({ name }) !== list) continue
       if (!entries.of(name).some(entry => entries.awaitsPuts(entry))) return true
     }
     return false

@@ -11,8 +11,8 @@
  * for the whole peer, `*` and the list's prefix for a list, and `=` and the key for a key.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
-import { documentOf } from '../../../dynamo/core/document-log.ts'
-import { listPrefix, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { documentNamed } from '../../../dynamo/core/log-keys.ts'
+import { listNameOf, listPrefix, prefixName } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { SyncState } from '../../api/sync.ts'
 import type { CheckedScope } from '../../engine/input/call-input.ts'
 
@@ -31,33 +31,36 @@ export interface SyncUpdate {
 
 /** The name of a scope, followed by those of all scopes in which its writes count too. */
 export function scopesOf({ key, list }: CheckedScope): readonly [own: string, ...others: string[]] {
-  if (key !== undefined) return [keyScope(key), ...sharedScopesOf(key), wholePeer]
-  return list === undefined ? [wholePeer] : [listScope(list), wholePeer]
+  if (key === undefined)
+    return list === undefined ? [wholePeer] : [`*${toMapKey(listPrefix(list))}`, wholePeer]
+  const name = toMapKey(key)
+  return [`=${name}`, ...sharedScopesOf(name), wholePeer]
+}
+
+/** The scopes in which any of these keys counts, each once. The keys' own scopes come first. */
+export function scopesOfKeys(keys: readonly Uint8Array[]): readonly string[] {
+  const names = keys.map(toMapKey)
+  const scopes = new Set(names.map(name => `=${name}`))
+  for (const name of names) for (const scope of sharedScopesOf(name)) scopes.add(scope)
+  return [...scopes, wholePeer]
 }
 
 /**
  * Returns the scopes that contain a key, apart from the key's own and the whole peer. Usually that
- * is just the key's list.
+ * is just the key's list. `name` is the key by `toMapKey`.
  *
  * A Yjs document stores each edit as an item of a hidden list, but the app asks about the
  * document's key. So such an edit also counts in the scope of the document's key, and in the scopes
  * that contain that key.
  */
-export function sharedScopesOf(key: Uint8Array): readonly string[] {
-  const list = partsOf(key)?.[0]
+export function sharedScopesOf(name: string): readonly string[] {
+  const list = listNameOf(name)
   if (list === undefined) return []
-  const document = documentOf(key)
+  const listScope = `*${prefixName(list)}`
+  const document = documentNamed(name)
   return document === undefined
-    ? [listScope(list)]
-    : [listScope(list), keyScope(document), ...sharedScopesOf(document)]
-}
-
-function keyScope(key: Uint8Array): string {
-  return `=${toMapKey(key)}`
-}
-
-function listScope(list: Uint8Array): string {
-  return `*${toMapKey(listPrefix(list))}`
+    ? [listScope]
+    : [listScope, `=${document}`, ...sharedScopesOf(document)]
 }
 
 /**

@@ -41,7 +41,7 @@ import { untilAborted } from '../../support/wait.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { StoredStage } from './entry-state.ts'
 import type { Outbox } from './outbox.ts'
-import { scopesOf, scopesOfClear, wholePeer, type SyncUpdate } from './sync-scopes.ts'
+import { scopesOf, scopesOfClear, scopesOfKeys, wholePeer, type SyncUpdate } from './sync-scopes.ts'
 
 /**
  * How often the subscribed states are computed while anything happens in the peer. They are polled,
@@ -103,8 +103,8 @@ export class SyncStates {
   /** Are called after each periodic computation, for as long as a state has a subscriber. */
   readonly onChecked: Set<() => void> = new Set()
   readonly #peer: SyncedPeer
-  /** The keys of the calls under way. */
-  readonly #saving = new InFlightMap<number, Uint8Array>()
+  /** The keys of each call under way. */
+  readonly #saving = new InFlightMap<number, readonly Uint8Array[]>()
   /**
    * The clears under way. Each maps the key prefixes of its lists to the ids of the scopes that are
    * `'saving'` because of it.
@@ -216,34 +216,23 @@ export class SyncStates {
     })
   }
 
-  /** Call when a write call begins. Returns its number for {@link ended}. */
-  began(key: Uint8Array): number {
+  /**
+   * Call when a call that writes these keys begins. Returns its number for {@link ended}. A
+   * following tab gets one message.
+   */
+  began(keys: readonly Uint8Array[]): number {
     // A subscriber may begin another write, which takes the next number.
     const call = ++this.#lastCall
-    this.#saving.set(call, key)
+    this.#saving.set(call, keys)
     this.checkSoon()
-    if (this.#failedScopes.size > 0)
-      for (const scope of scopesOf({ key })) this.#failedScopes.take(scope)
-    if (this.#followers.size > 0) this.#sendAtOnce(scopesOf({ key }), 'saving')
-    if (this.#subscribers.size === 0) return call
-    const name = toMapKey(key)
-    for (const [set, scope] of [...this.#subscribers]) if (isIn(scope, name)) set('saving')
+    if (this.#failedScopes.size + this.#followers.size > 0) {
+      const scopes = scopesOfKeys(keys)
+      for (const scope of scopes) this.#failedScopes.take(scope)
+      this.#sendAtOnce(scopes, 'saving')
+    }
+    for (const [set, scope] of [...this.#subscribers])
+      if (keys.some(key => isIn(scope, toMapKey(key)))) set('saving')
     return call
-  }
-
-  /** Like {@link began}, for the keys of a batch. A following tab gets one message. */
-  beganAll(keys: readonly Uint8Array[]): readonly number[] {
-    const calls = keys.map(key => {
-      this.#saving.set(++this.#lastCall, key)
-      return this.#lastCall
-    })
-    this.checkSoon()
-    if (this.#failedScopes.size + this.#followers.size + this.#subscribers.size === 0) return calls
-    const scopes = new Set(keys.flatMap(key => scopesOf({ key })))
-    for (const scope of scopes) this.#failedScopes.take(scope)
-    this.#sendAtOnce([...scopes], 'saving')
-    for (const [set, { id }] of [...this.#subscribers]) if (scopes.has(id)) set('saving')
-    return calls
   }
 
   /** Like {@link failed}, for a batch. A batch that the outbox goes on sending has not failed. */
@@ -251,12 +240,9 @@ export class SyncStates {
     if (!isStoreError(error) || error.code === 'ERR_ABORTED') return
     const { outbox, run } = this.#peer
     if (error.outcome !== 'none' && outbox.takesBatch) return
-    // `scopesOf` gives a key's own scope first, and then the wider ones. `#failedScopes` is bounded
-    // and evicts its oldest marks. So the wider scopes are marked last, or the many keys of a large
-    // batch would evict them.
-    const scopes = keys.map(key => scopesOf({ key }))
-    const names = new Set([...scopes.map(([own]) => own), ...scopes.flatMap(all => all.slice(1))])
-    this.#recordFailure([...names], run.clock.monotonicMs() + rejectedMs)
+    // `#failedScopes` is bounded and evicts its oldest marks. `scopesOfKeys` gives the wider scopes
+    // last, so the many keys of a large batch do not evict them.
+    this.#recordFailure(scopesOfKeys(keys), run.clock.monotonicMs() + rejectedMs)
   }
 
   /**
@@ -456,7 +442,7 @@ export class SyncStates {
   }
 
   #savingWrites(): readonly SavingWrite[] {
-    return [...this.#saving.values()].map(key => ({ key, name: toMapKey(key) }))
+    return [...this.#saving.values()].flat().map(key => ({ key, name: toMapKey(key) }))
   }
 
   #stateOfUnsent(key: Uint8Array): SyncState {

@@ -31,8 +31,8 @@ type Queue = Map<() => void, (error: StoreError) => void>
 
 export class KeyLocks {
   readonly #clock: Clock
-  /** Updates that wait for each busy key, in order. */
-  readonly #queues = new Map<string, Queue>()
+  /** Updates that wait for each busy key, in order. A key has no queue until one waits. */
+  readonly #queues = new Map<string, Queue | undefined>()
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -82,18 +82,17 @@ export class KeyLocks {
     limits: WaitLimits,
     action: (release: () => void) => Promise<Result>
   ): Promise<Result> {
-    const held = new Set<string>()
+    const held: string[] = []
     const waits: Promise<void>[] = []
     let isOver = false
     const release = (): void => {
       isOver = true
-      for (const mapKey of held) this.#release(mapKey)
-      held.clear()
+      for (const mapKey of held.splice(0)) this.#release(mapKey)
     }
     const hold = (mapKey: string): void => {
       // A lock may be granted after the wait for another one has failed.
       if (isOver) this.#release(mapKey)
-      else held.add(mapKey)
+      else held.push(mapKey)
     }
     for (const mapKey of keys.map(toMapKey)) {
       const waiting = this.#acquire(mapKey, limits)
@@ -119,7 +118,7 @@ export class KeyLocks {
    */
   refuseOldest(error: StoreError): boolean {
     for (const queue of this.#queues.values()) {
-      const [refuse] = queue.values()
+      const [refuse] = queue?.values() ?? []
       refuse?.(error)
       if (refuse !== undefined) return true
     }
@@ -128,10 +127,10 @@ export class KeyLocks {
 
   /** Acquires the lock of a key at once, or returns the wait for it. */
   #acquire(mapKey: string, limits: WaitLimits): Promise<void> | undefined {
-    const queue = this.#queues.get(mapKey)
-    if (queue !== undefined) return this.#waitIn(queue, limits)
-    this.#queues.set(mapKey, new Map())
-    return undefined
+    if (!this.#queues.has(mapKey)) return void this.#queues.set(mapKey, undefined)
+    const queue: Queue = this.#queues.get(mapKey) ?? new Map()
+    this.#queues.set(mapKey, queue)
+    return this.#waitIn(queue, limits)
   }
 
   async #waitIn(queue: Queue, { signal, timeoutMs }: WaitLimits): Promise<void> {

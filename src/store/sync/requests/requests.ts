@@ -142,7 +142,7 @@ export class Requests {
     value: Uint8Array,
     request: CheckedRequestOptions
   ): Promise<PutResult> {
-    const call = this.#sync.began(key)
+    const call = this.#sync.began([key])
     let isAdmitted = false
     try {
       this.#admitWrite(request)
@@ -259,7 +259,7 @@ export class Requests {
 
   async batch(call: BatchCall, request: CheckedRequestOptions): Promise<BatchResult> {
     const keys = call.keys.map(({ key }) => key)
-    const saving = this.#sync.beganAll(keys)
+    const saving = this.#sync.began(keys)
     // A batch that waits only for the disk hurries the edits that hold its keys, until it has the
     // locks.
     const hurryEnders =
@@ -282,7 +282,7 @@ export class Requests {
       throw error
     } finally {
       for (const end of hurryEnders) end()
-      for (const each of saving) this.#sync.ended(each)
+      this.#sync.ended(saving)
       if (isAdmitted) this.#run.calls.ended()
     }
   }
@@ -338,7 +338,7 @@ export class Requests {
     wouldWait: boolean,
     edit: () => Promise<Result>
   ): Promise<Result> {
-    const call = this.#sync.began(key)
+    const call = this.#sync.began([key])
     let isAdmitted = false
     try {
       this.#admitWrite(request, wouldWait)
