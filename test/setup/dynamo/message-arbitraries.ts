@@ -410,6 +410,7 @@ export const messagesByType: {
   }),
   'fetch-range': fc.record({
     type: fc.constant('fetch-range'),
+    items: fc.array(key, { maxLength: 3 }),
     isDigest: fc.boolean(),
     id,
     list: key,

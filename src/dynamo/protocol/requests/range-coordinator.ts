@@ -20,7 +20,8 @@ import { hasAll, QuorumRead, type ReadCall } from './quorum-read.ts'
 
 /** See the message `fetch-range`. */
 export interface RangeCall
-  extends ReadCall, Omit<MessageOf<'fetch-range'>, 'type' | 'id' | 'isDigest'> {
+  extends ReadCall, Omit<MessageOf<'fetch-range'>, 'type' | 'id' | 'isDigest' | 'items'> {
+  readonly items?: readonly Uint8Array[]
   /** False if every owner is to send its values, because the gateway has turned out to lack many. */
   readonly takesDigests: boolean
 }
@@ -45,9 +46,9 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
   }
 
   protected request(id: number, peer: PeerId): Message {
-    const { list, from, before, limit, isBackwards } = this.asked
+    const { list, from, before, limit, isBackwards, items = [] } = this.asked
     const isDigest = this.#valuesFrom !== undefined && peer !== this.#valuesFrom
-    return { type: 'fetch-range', id, list, from, before, limit, isBackwards, isDigest }
+    return { type: 'fetch-range', id, list, from, before, limit, isBackwards, isDigest, items }
   }
 
   protected addReply(from: PeerId, page: MessageOf<'fetched-range'>): void {

@@ -4,6 +4,7 @@
  * are read at a time, because each is held in memory and a crowd of readers must leave capacity for
  * other requests.
  */
+import { concatBytes } from '../../core/bytes/bytes.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rangeBytesMax, rangesAskedMax, rangeScansMax } from '../../core/limits.ts'
@@ -21,6 +22,8 @@ import type { ReplicaServerDependencies } from './replica-server.ts'
 
 /** Larger replies take the *bulk lane*, the send queue that small requests may overtake. */
 const requestBytesMax = 64 * 1024
+/** Rows are read before their sizes are known, so this bounds the memory of a page. */
+const itemsPerRead = 32
 
 export class RangeServer extends Machine<
   Pick<ReplicaServerDependencies, 'routing' | 'gaps' | 'lineage' | 'replica'>
@@ -56,7 +59,9 @@ export class RangeServer extends Machine<
     this.#requestsByPeer.take(to, 1)
     this.#open.add(`${to}/${id}`)
     const rows = yield* this.#scans.run(
-      this.io.scan({ prefix: rowKey(list), from, before, isBackwards, limit, bytesMax })
+      fetch.items.length > 0
+        ? this.#rowsOfItems(fetch, bytesMax)
+        : this.io.scan({ prefix: rowKey(list), from, before, isBackwards, limit, bytesMax })
     )
     this.#requestsByPeer.giveBack(to, 1)
     this.#open.delete(`${to}/${id}`)
@@ -86,6 +91,28 @@ export class RangeServer extends Machine<
       { type: 'fetched-range', id, status, entries, isEnd, hasGaps, isOrphaned },
       bytes > requestBytesMax ? 'bulk' : 'request'
     )
+  }
+
+  /** Like a scan, but of the named items alone. */
+  *#rowsOfItems(
+    { list, items, limit }: MessageOf<'fetch-range'>,
+    bytesMax: number
+  ): Task<readonly ScannedRow[] | undefined> {
+    const prefix = rowKey(list)
+    const rows: ScannedRow[] = []
+    let bytes = 0
+    for (let from = 0; from < items.length; from += itemsPerRead) {
+      const keys = items.slice(from, from + itemsPerRead).map(item => concatBytes(prefix, item))
+      const values = yield* this.io.read(keys)
+      if (values === undefined) return undefined
+      for (const [index, value] of values.entries()) {
+        if (value === undefined) continue
+        rows.push({ key: keys[index] as Uint8Array, value })
+        bytes += value.length
+        if (bytes >= bytesMax || rows.length >= limit) return rows
+      }
+    }
+    return rows
   }
 }
 

@@ -482,7 +482,9 @@ export const messages = {
     /** Reads from the end, in descending order. */
     isBackwards: bool(6),
     /** Another owner sends the values. The reply has only those that are tiny. */
-    isDigest: bool(7)
+    isDigest: bool(7),
+    /** If there are any, only these items of the range are wanted. They ascend. */
+    items: { ...list(bytes(8, keyBytesMax), rangeRowsMax), since: 8 }
   }),
   'fetched-range': message(8, 'asked', {
     id: id(),

@@ -18,7 +18,7 @@
 import type { PeerId } from '../../core/identifiers.ts'
 
 /** The oldest and the newest wire version that this code speaks. */
-export const protocolVersions = { min: 7, max: 7 } as const
+export const protocolVersions = { min: 7, max: 8 } as const
 
 /** The negotiated version of each connected peer. So `has(peer)` says that it is connected. */
 export class WireVersions extends Map<PeerId, number> {

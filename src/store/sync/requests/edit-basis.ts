@@ -96,7 +96,7 @@ export class EditBasis {
     // read quorum, by `sloppy: false` or by an `r` above 1.
     const isDirect = !this.#outbox.takes(key, request) || mustBeMet(request, 'r')
     return isDirect
-      ? this.#reads.read(key, request)
+      ? this.#reads.readForEdit(key, request)
       : this.#readUnlessHurried(key, request, waitPolicy)
   }
 
@@ -442,10 +442,14 @@ export class EditBasis {
    */
   #readOwners(key: Uint8Array, request: CheckedRequestOptions): Promise<Reading> {
     const { protocol, options } = this.#run
-    const asAsked = (): Promise<Reading> => this.#reads.read(key, request)
+    const asAsked = (): Promise<Reading> => this.#reads.readForEdit(key, request)
     if (request.r >= options.r || !protocol.owners(key).includes(protocol.peerId)) return asAsked()
     return this.#reads
-      .read(key, { ...request, r: options.r, named: request.named.filter(name => name !== 'r') })
+      .readForEdit(key, {
+        ...request,
+        r: options.r,
+        named: request.named.filter(name => name !== 'r')
+      })
       .then(reading => (reading.status === 'ok' ? reading : asAsked()))
   }
 

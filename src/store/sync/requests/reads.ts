@@ -23,17 +23,18 @@ import {
   type WholeRecord
 } from '../../../dynamo/core/versions/record.ts'
 import type { GetOutcome, QuorumOutcome } from '../../../dynamo/protocol/machine/effect.ts'
-import { aborted, hasIdleTimeout } from '../../engine/driver/calls.ts'
+import { aborted } from '../../engine/driver/calls.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
 import type { Answer, LocalView } from '../local/local-view.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { hasAll } from '../../../dynamo/protocol/requests/quorum-read.ts'
 import { hasValue } from '../local/stored-view.ts'
 import { reportContestedMove } from './departures.ts'
+import { PagedGets } from './paged-gets.ts'
 
 type ReadDependencies = Pick<
   Run,
-  'protocol' | 'calls' | 'metrics' | 'connectivity' | 'tickets' | 'options' | 'events'
+  'protocol' | 'calls' | 'clock' | 'metrics' | 'connectivity' | 'tickets' | 'options' | 'events'
 >
 
 /**
@@ -57,17 +58,32 @@ export type RestoreCopy = (key: Uint8Array, cached: WholeRecord) => Promise<Whol
 export class Reads {
   readonly #dependencies: ReadDependencies
   readonly #view: LocalView
+  readonly #gets: PagedGets
   readonly #restore: RestoreCopy | undefined
 
   /** A client has no replica, and so no `restore`. */
   constructor(dependencies: ReadDependencies, view: LocalView, restore?: RestoreCopy) {
     this.#restore = restore
     this.#view = view
+    this.#gets = new PagedGets(dependencies)
     this.#dependencies = dependencies
   }
 
   /** `known` holds confirmed values that the caller has already; they are not transferred again. */
-  async read(key: Uint8Array, asked: CheckedRequestOptions, known?: WholeRecord): Promise<Reading> {
+  read(key: Uint8Array, asked: CheckedRequestOptions, known?: WholeRecord): Promise<Reading> {
+    return this.#read(key, asked, request => this.#gets.alone(key, request, known))
+  }
+
+  /** The read before a write. It may share a page with those of other edits (`paged-gets.ts`). */
+  readForEdit(key: Uint8Array, asked: CheckedRequestOptions): Promise<Reading> {
+    return this.#read(key, asked, request => this.#gets.together(key, request))
+  }
+
+  async #read(
+    key: Uint8Array,
+    asked: CheckedRequestOptions,
+    ask: (request: CheckedRequestOptions) => Promise<GetOutcome>
+  ): Promise<Reading> {
     this.#dependencies.tickets?.mustGrant('read', key)
     const isQuorumExplicit = mustBeMet(asked, 'r')
     const r = isQuorumExplicit ? asked.r : this.quorum(key, asked.r)
@@ -85,7 +101,7 @@ export class Reads {
     // Read the hinted copy first: it may be handed off and dropped here during the read, after the
     // owner has replied without it.
     const hinted = this.#dependencies.protocol.hasHint(key) ? await this.hintedCopy(key) : undefined
-    const outcome = this.withQuorumChecked(key, asked, await this.#ask(key, request, known))
+    const outcome = this.withQuorumChecked(key, asked, await ask(request))
     const hintedCopy = this.mayLack(key, outcome)
       ? await this.lastCopy(key, outcome.record, hinted)
       : hinted
@@ -225,29 +241,6 @@ export class Reads {
       this.#dependencies.protocol.countedOwners(key).length > 1
       ? 'kept'
       : 'owners'
-  }
-
-  #ask(
-    key: Uint8Array,
-    request: CheckedRequestOptions,
-    known: WholeRecord | undefined
-  ): Promise<GetOutcome> {
-    const { calls, protocol, metrics, options } = this.#dependencies
-    const { r, timeoutMs, sloppy, signal } = request
-    metrics.count('get.started')
-    const outcome = calls.run(
-      {
-        kind: 'read',
-        signal,
-        bytes: 0,
-        timeoutMs,
-        hasIdleTimeout: hasIdleTimeout(options, request),
-        retryOnOverload: request.retryOnOverload ?? options.retryOnOverload
-      },
-      (call, failed, leftMs) =>
-        protocol.read(call, { key, r, timeoutMs: leftMs, sloppy, known }, failed)
-    )
-    return outcome as Promise<GetOutcome>
   }
 
   /**

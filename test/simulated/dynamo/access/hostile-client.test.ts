@@ -87,7 +87,8 @@ function range(list: Uint8Array, from?: Uint8Array): Message {
     before: undefined,
     limit: 9,
     isBackwards: false,
-    isDigest: false
+    isDigest: false,
+    items: []
   }
 }
 

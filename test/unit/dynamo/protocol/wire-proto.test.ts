@@ -222,7 +222,8 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     before: key,
     limit: 100,
     isBackwards: true,
-    isDigest: true
+    isDigest: true,
+    items: [key]
   },
   'fetched-range': {
     type: 'fetched-range',

@@ -92,7 +92,8 @@ export class ChangedPage {
       before: undefined,
       limit: 1,
       isBackwards: false,
-      isDigest: false
+      isDigest: false,
+      items: []
     })
     const tries = {
       'reads a list': read,
