@@ -4,7 +4,16 @@ import type { ContextInput, KeyInput, ValueInput } from './keys.ts'
 import type { DeleteOptions, PutOptions, UpdateChange, WriteOptions } from './requests.ts'
 
 /** The options of a whole batch. `timeoutMs` limits each read and each write in it separately. */
-export type BatchOptions = Pick<WriteOptions, 'until' | 'timeoutMs' | 'retryOnOverload' | 'signal'>
+export interface BatchOptions extends Pick<
+  WriteOptions,
+  'until' | 'timeoutMs' | 'retryOnOverload' | 'signal'
+> {
+  /**
+   * Is called after each page of keys, with a share that rises to 1. Up to 0.5 the batch reads, and
+   * `signal` cancels all of it. Then it writes.
+   */
+  readonly onProgress?: ((share: number) => void) | undefined
+}
 
 /** The options of one put or update in a batch. */
 export type BatchPutOptions = Pick<PutOptions, 'expiresAt'>

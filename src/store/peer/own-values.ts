@@ -63,7 +63,7 @@ function collecting(
   }
   const ofBatch: BatchCall['back'] = question => {
     const writes = (caller as BatchCall).back(question)
-    if (question === 'entered') return writes
+    if (typeof question !== 'object') return writes
     const { from, rounds } = question
     const keys = (target as readonly BatchKey[]).slice(from, from + rounds.length)
     writes

@@ -478,7 +478,7 @@ export const requestOptions = {
   put: ['w', ...waitOptions, 'sloppy', 'requestId', 'expiresAt', 'until'],
   delete: ['w', ...waitOptions, 'sloppy', 'requestId', 'force', 'until'],
   update: ['r', 'w', ...waitOptions, 'sloppy', 'requestId', 'expiresAt', 'until'],
-  batch: [...waitOptions, 'until'],
+  batch: [...waitOptions, 'until', 'onProgress'],
   'batch write': ['expiresAt'],
   'batch put': ['expiresAt', 'context']
 } as const
@@ -524,6 +524,8 @@ export function checkRequestOptions(
     omitsExpiry: (options as { [omitsExpiry]?: Omission } | undefined)?.[omitsExpiry],
     named: reader.names
   }
+  if (!['undefined', 'function'].includes(typeof reader.get('onProgress')))
+    reader.problem('ERR_OPTIONS', 'onProgress must be a function')
   reader.finish()
   return checked
 }

@@ -15,8 +15,8 @@ import type { ExpiryIntent } from '../../../dynamo/core/versions/put-expiry.ts'
 import { contextInput, keyBytes, mustFit, valueBytes } from '../../support/key-input.ts'
 import { namedKey } from '../../support/key-names.ts'
 import { OptionReader } from '../../support/option-reader.ts'
-import { kindOf } from '../../support/text.ts'
-import type { Batch, BatchEntryOptions, BatchResult } from '../../api/batch.ts'
+import { kindOf, reasonOf } from '../../support/text.ts'
+import type { Batch, BatchEntryOptions, BatchOptions, BatchResult } from '../../api/batch.ts'
 import type { SiblingInfo, UpdateChange } from '../../api/requests.ts'
 import { checkRequestOptions } from '../../engine/input/options.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
@@ -77,7 +77,7 @@ export const openBatches: WeakMap<Batch, CollectedBatch> = new WeakMap()
 export function writeBatch(
   dependencies: BatchDependencies,
   fill: unknown,
-  options: unknown
+  options: BatchOptions | undefined
 ): Promise<BatchResult> {
   const batch = new CollectedBatch(dependencies)
   return batch.withRecords(collectAndWrite(batch, fill, options))
@@ -86,7 +86,7 @@ export function writeBatch(
 async function collectAndWrite(
   batch: CollectedBatch,
   fill: unknown,
-  options: unknown
+  options: BatchOptions | undefined
 ): Promise<BatchResult> {
   const { dependencies } = batch
   const { engineLink, edits, clearings } = dependencies
@@ -97,7 +97,11 @@ async function collectAndWrite(
     return checked
   })
   const batchKeys = batch.keys
-  if (batchKeys.length === 0) return { durable: true }
+  const report = progressReporter(engineLink, options?.onProgress)
+  if (batchKeys.length === 0) {
+    report(1)
+    return { durable: true }
+  }
   const keys = batchKeys.map(({ key }) => key)
   const pending = keys.map(key => new PendingEdit(key))
   // Until `release`, no later edit of these keys builds on what the screen shows. `release(true)`
@@ -107,9 +111,10 @@ async function collectAndWrite(
   // The running peer calls `back` with the keys that it has read, a page at a time, and gets their
   // writes. `from` is the index of the page's first key.
   const back = async (question: BatchQuestion): Promise<BatchAnswer> => {
-    // The device's local view has the batch now.
-    if (question === 'entered') {
-      void release(true)
+    if (typeof question !== 'object') {
+      // After `'entered'`, the device's local view has the batch.
+      if (question === 'entered') void release(true)
+      else if (question < 1) report((1 + question) / 2)
       return []
     }
     const { from, rounds } = question
@@ -129,6 +134,7 @@ async function collectAndWrite(
       if (paused !== undefined) await paused
       writes.push(batch.writeAt(from + index, round))
     }
+    report((from + rounds.length) / keys.length / 2)
     return writes
   }
   try {
@@ -141,9 +147,28 @@ async function collectAndWrite(
     )
     batch.noteSuccess()
     await release(true)
+    report(1)
     return result
   } finally {
     void release(false)
+  }
+}
+
+/**
+ * A new leader begins a batch again, and its share must not fall then. An error of the app's
+ * listener is only logged, because it must not change what is written.
+ */
+function progressReporter(
+  { options }: EngineLink,
+  onProgress: BatchOptions['onProgress']
+): (share: number) => void {
+  let reported = 0
+  return share => {
+    try {
+      if (share > reported) onProgress?.((reported = share))
+    } catch (error) {
+      options.logger.error('onProgress has thrown', { reason: reasonOf(error) })
+    }
   }
 }
 

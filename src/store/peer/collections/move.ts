@@ -48,7 +48,7 @@ export async function moveEntry<Value, Moved = Value>(
   options: MoveOptions<Value, Moved> & BatchOptions
 ): Promise<MoveResult> {
   new OptionReader('move options', options, [...moveOptions, ...requestOptions.batch]).finish()
-  const { until, timeoutMs, retryOnOverload, signal, ...move } = { ...options }
+  const { until, timeoutMs, retryOnOverload, signal, onProgress, ...move } = { ...options }
   const peer = Object(Reflect.get(Object(from), 'peer')) as Partial<Pick<Peer, 'batch'>>
   if (peer.batch === undefined) throw noCollection()
   let isMoved = (): boolean => false
@@ -56,7 +56,7 @@ export async function moveEntry<Value, Moved = Value>(
     batch => {
       isMoved = addMove(batch, from, id, move)
     },
-    { until, timeoutMs, retryOnOverload, signal }
+    { until, timeoutMs, retryOnOverload, signal, onProgress }
   )
   return { isMoved: isMoved(), durable }
 }

@@ -341,10 +341,10 @@ function writes(tab: Tab): SpecialCalls {
     batch: ({ back }, keys, request) => {
       // The leader asks for the batch's writes in portions, each of which begins at the index
       // `from`. The answers are remembered, so that every leader gets the same writes and the batch
-      // counts once. The question `'entered'` is only a notification, and is passed on.
+      // counts once. The other questions are only notifications, and are passed on.
       const answers = new Map<number, Promise<BatchAnswer>>()
       const answer: typeof back = question => {
-        if (question === 'entered') return back(question)
+        if (typeof question !== 'object') return back(question)
         const made = answers.get(question.from) ?? back(question)
         answers.set(question.from, made)
         return made

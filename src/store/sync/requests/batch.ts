@@ -82,10 +82,12 @@ export type BatchKey =
 /**
  * What the running peer asks the caller: the writes for the keys from the index `from` on.
  * `'entered'` asks nothing. It tells the caller that the batch is in the outbox and the local view.
+ * A number asks nothing either. It is the share of the batch's writes that have ended.
  */
 export type BatchQuestion =
   | { readonly from: number; readonly rounds: readonly UpdateRound[] }
   | 'entered'
+  | number
 /** One write for each round of the question, or `undefined` where there is nothing to write. */
 export type BatchAnswer = readonly (PlannedWrite | undefined)[]
 
@@ -132,7 +134,11 @@ export class Batches {
     const { writes, unsent } = await this.#makeWrites(call, request, laterCalls)
     if (writes.length > writesPerStep) await pause(run.clock, 0)
     if (signal?.aborted === true) throw aborted(undefined, signal)
-    if (!outbox.takesBatch) return this.#writeDirectly(writes, request)
+    let ended = 0
+    const countEnded = (): void => {
+      if (++ended % keysPerPage === 0) call.back(ended / writes.length).catch(() => undefined)
+    }
+    if (!outbox.takesBatch) return this.#writeDirectly(writes, request, countEnded)
     // The caller has computed its values from the local view, so they contain this device's
     // earlier, unsent edits. If one of those has failed meanwhile, the batch would save it after
     // all, although the user was told that it had failed.
@@ -141,7 +147,11 @@ export class Batches {
 
     const outcomes = this.#putIntoOutbox(writes, { ...request, signal: undefined })
     releaseLocks()
-    const durability = Promise.all(outcomes.map(outcome => outcome.then(durableOrThrow))).catch(
+    const isDurable = (outcome: PutOutcome): boolean => {
+      countEnded()
+      return durableOrThrow(outcome)
+    }
+    const durability = Promise.all(outcomes.map(outcome => outcome.then(isDurable))).catch(
       (error: unknown) => {
         throw withoutRequestId(error)
       }
@@ -208,6 +218,7 @@ export class Batches {
     try {
       for (let from = 0; from < keys.length; from += keysPerPage) {
         await slice.pauseIfOver()
+        if (request.signal?.aborted === true) throw aborted(undefined, request.signal)
         run.calls.advanced()
         const page = keys.slice(from, from + keysPerPage)
         const routes = page.map(batchKey => ('route' in batchKey ? batchKey.route : undefined))
@@ -325,7 +336,8 @@ export class Batches {
   /** Without an outbox, the first failure ends the batch, and the writes before it stay. */
   async #writeDirectly(
     writes: readonly Write[],
-    request: CheckedRequestOptions
+    request: CheckedRequestOptions,
+    onWritten: () => void
   ): Promise<BatchResult> {
     let written = 0
     let durable = true
@@ -335,6 +347,7 @@ export class Batches {
       const options = { ...request, expiresAtMs, call: undefined }
       const outcome = await this.#writes.put(key, seen, value, options, origin)
       written++
+      onWritten()
       durable &&= outcome.durable
     }
     const puts = writes.filter(({ value }) => value !== undefined)

@@ -1,5 +1,5 @@
 /** `peer.batch`, and the order in which awaited writes reach a server. */
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { batchBytesMax, batchWritesMax, valueBytesMax } from '../../../../src/dynamo/core/limits.ts'
 import type { Batch } from '../../../../src/store/api/batch.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
@@ -14,6 +14,8 @@ const savedHere = { until: 'saved here' } as const
 
 const idsOn = ({ cluster }: Scene, name: string, at = ada) =>
   cluster.ask(at, peer => board(peer, name).keys())
+
+const aServer = async (): Promise<Scene> => ({ cluster: await clusterOf(1), device: ada })
 
 const move = (peer: Peer) => (batch: Batch) => {
   batch.delete(board(peer, 'home'), 'tax')
@@ -47,6 +49,36 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     expect([result, shown]).toEqual([{ durable: true }, ['more2,new6']])
     expect(await cluster.ask(ada, peer => counts(peer).keys())).toEqual(['more', 'new'])
     expect(await texts(cluster, ada, 'u:note')).toEqual(['plain'])
+  })
+})
+
+describe.each([...Object.entries(kinds), ['a server', aServer] as const])('%s', (_kind, begin) => {
+  const fill = (batch: Batch) => {
+    for (let index = 0; index < 600; index++) batch.put(`u:${index}`, null, 'x')
+  }
+
+  test('reports the progress of a batch, also to a listener that throws', async () => {
+    const { cluster, device } = await begin()
+    const shares: number[] = []
+    const onProgress = (share: number): never => {
+      shares.push(share)
+      throw new Error('A broken progress bar')
+    }
+    await cluster.ask(device, peer => peer.batch(fill, { onProgress }))
+    const pages = [256 / 600, 512 / 600, 1]
+    expect(shares).toEqual([...pages.map(each => each / 2), ...pages.map(each => (1 + each) / 2)])
+    expect(await texts(cluster, ada, 'u:599')).toEqual(['x'])
+  })
+
+  test('writes nothing of a batch that is cancelled in its first half', async () => {
+    const { cluster, device } = await begin()
+    const cancel = new AbortController()
+    const onProgress = vi.fn(() => cancel.abort())
+    await expect(
+      cluster.ask(device, peer => peer.batch(fill, { onProgress, signal: cancel.signal }))
+    ).rejects.toMatchObject({ code: 'ERR_ABORTED', outcome: 'none' })
+    await cluster.run(5000)
+    expect([onProgress.mock.calls.length, cluster.keys(ada)]).toEqual([1, []])
   })
 })
 
