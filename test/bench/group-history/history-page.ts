@@ -53,10 +53,14 @@ const historyPage = {
 
   async batch(kind: 'put' | 'update' | 'delete', count: number): Promise<void> {
     const { peer, items } = list
+    const titles = Array.from({ length: count }, () => wordsOf(3))
+    // Making up the data is no part of the batch's first task.
+    await new Promise(resolve => setTimeout(resolve))
     await peer.batch(batch => {
       for (let at = 0; at < count; at++)
         if (kind === 'delete') batch.delete(items, `item${at}`)
-        else if (kind === 'put') batch.put(items, `item${at}`, { title: wordsOf(3), amount: at })
+        else if (kind === 'put')
+          batch.put(items, `item${at}`, { title: titles[at] ?? '', amount: at })
         else batch.update(items, `item${at}`, old => old && { ...old, amount: old.amount + 1 })
     })
     await stored()

@@ -4,6 +4,7 @@ import type { PlantedBug } from './planted-bug.ts'
 const foundBy = 'simulated/store/collections/batches.test.ts'
 const tableTest = 'unit/integrations/tanstack.test.ts'
 const outbox = 'store/sync/outbox/outbox.ts'
+const batchEntries = 'store/sync/outbox/batch-entries.ts'
 const failedWrites = 'store/sync/outbox/failed-writes.ts'
 const sender = 'store/sync/outbox/sender.ts'
 const sendOrder = 'store/sync/outbox/send-order.ts'
@@ -21,27 +22,28 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'batch-deletes-at-once',
     breaks: 'a card is deleted before its copy on the other board is acknowledged',
-    file: outbox,
-    find: 'deletes > 0 && deletes < entries.length',
-    replace: 'deletes > entries.length',
+    file: batchEntries,
+    find: 'deletes > 0 && deletes < writes.length',
+    replace: 'deletes > writes.length',
     devices: true,
     check: 'OVERTAKEN'
   },
   {
     name: 'batch-in-several-commits',
     breaks: 'a crash leaves a part of a batch on the disk',
-    file: outbox,
-    find: 'this.#rows.updateTogether(entries)',
-    replace: 'void (async () => { for (const each of entries) await this.#rows.save(each) })()',
+    file: batchEntries,
+    find: 'steps.rows.updateTogether(entries)\n      for',
+    replace:
+      'void (async () => { for (const each of entries) await steps.rows.save(each) })()\nfor',
     devices: true,
     check: 'TORN'
   },
   {
     name: 'batch-sent-before-stored',
     breaks: 'a batch that the disk has refused reaches the servers in part',
-    file: outbox,
+    file: batchEntries,
     find: 'state.awaitsCommit = true',
-    replace: 'this.#sender.wake(entry.name, true)',
+    replace: 'steps.sender.wake(entry.name, true)',
     foundBy
   },
   {
@@ -55,7 +57,7 @@ export const batchBugs: readonly PlantedBug[] = [
   {
     name: 'large-batch-shown-in-parts',
     breaks: 'a live value shows a part of a large batch',
-    file: outbox,
+    file: batchEntries,
     find: 'this.showing = showing',
     replace: 'void showing',
     foundBy

@@ -43,11 +43,15 @@ export function itemKey(list: Uint8Array, item: Uint8Array): Uint8Array {
 export function partsOf(
   key: Uint8Array
 ): readonly [list: Uint8Array, item: Uint8Array] | undefined {
-  if (key[0] !== MARK || key.length <= headBytes) return undefined
+  const end = prefixBytesOf(key)
+  return end === 0 ? undefined : [partOfBytes(key, headBytes, end), partOfBytes(key, end)]
+}
+
+/** The length of an item's {@link listPrefix}, or 0 for any other key. */
+export function prefixBytesOf(key: Uint8Array): number {
+  if (key[0] !== MARK || key.length <= headBytes) return 0
   const end = headBytes + ((key[1] as number) << 8) + (key[2] as number)
-  return end === headBytes || end >= key.length
-    ? undefined
-    : [partOfBytes(key, headBytes, end), partOfBytes(key, end)]
+  return end === headBytes || end >= key.length ? 0 : end
 }
 
 /**

@@ -13,6 +13,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { partitionOf, position, type Position } from '../../core/ring/position.ts'
 import type { Ring } from '../../core/ring/ring.ts'
 import { ownersInBoth, type ViewRings } from '../membership/rings.ts'
+import { prefixBytesOf } from '../../core/ring/two-part-key.ts'
 import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 
 /** What requests need to know about the cluster. */
@@ -54,8 +55,20 @@ export function positionOf(key: Uint8Array): Position {
   return positions[at] as Position
 }
 
+/** The key prefix of the list that was asked for last, and the position of one of its items. */
+const lastList = { prefix: [] as number[], position: new Uint8Array(0) as Position }
+
+/** All items of a list share a partition, so a run of them costs one hash. */
 export function partitionOfKey(ring: Ring, key: Uint8Array): number {
-  return partitionOf(positionOf(key), ring.partitions)
+  const length = prefixBytesOf(key)
+  if (length === 0) return partitionOf(positionOf(key), ring.partitions)
+  // A prefix begins with the length of its name, so a match up to `length` is a whole match.
+  const { prefix } = lastList
+  let at = 0
+  while (at < length && prefix[at] === key[at]) at++
+  if (at < length) lastList.position = positionOf(key)
+  for (; at < length; at++) prefix[at] = key[at] as number
+  return partitionOf(lastList.position, ring.partitions)
 }
 
 /** The partition of all items of a list, whose keys begin with `prefix`. */

@@ -3,7 +3,7 @@ import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { pause } from '../../support/pause.ts'
 
 /** The writes of a batch that one step takes up, in 10 ms or so. */
-export const writesPerStep = 1024
+export const writesPerStep = 512
 
 /**
  * Calls `act` for each write. Writes that fit into one step are done at once. With more, each step

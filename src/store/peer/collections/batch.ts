@@ -167,7 +167,7 @@ function progressReporter(
     try {
       if (share > reported) onProgress?.((reported = share))
     } catch (error) {
-      options.logger.error('onProgress has thrown', { reason: reasonOf(error) })
+      options.logger.warn('onProgress has thrown', { reason: reasonOf(error) })
     }
   }
 }

@@ -7,7 +7,7 @@
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { isStoreError, type StoreError } from '../../../dynamo/core/errors.ts'
-import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
+import { listNameOf, prefixName } from '../../../dynamo/core/ring/two-part-key.ts'
 import { abortable } from '../../engine/runtime/iterators.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 import { PendingEdits } from './edits.ts'
@@ -220,8 +220,8 @@ export class Mirrors {
   #mirrorsOf(key: Uint8Array): readonly (readonly [Mirror, name: string])[] {
     if (this.#mirrors.size === 0) return []
     const whole = toMapKey(key)
-    const item = partsOf(key)?.[1]
-    const prefixes = item === undefined ? [whole] : [whole.slice(0, -item.length), whole]
+    const list = listNameOf(whole)
+    const prefixes = list === undefined ? [whole] : [prefixName(list), whole]
     // A batch asks for 10,000 keys in one step, and `flatMap` takes several times as long.
     const found: [Mirror, string][] = []
     for (const prefix of prefixes)

@@ -96,6 +96,8 @@ export class OutboxRows {
   #flushing: Promise<void> | undefined
   /** The promise of the last {@link expect}. A new flush waits for it before its first commit. */
   #expectedWrites: Promise<void> | undefined
+  /** The promises of {@link holdUntil} that have not settled. */
+  readonly #holds = new Set<Promise<unknown>>()
 
   constructor(dependencies: RowDependencies) {
     this.#dependencies = dependencies
@@ -215,6 +217,18 @@ export class OutboxRows {
   }
 
   /**
+   * Begins no commit until a batch has `entered`. Until then a commit could store a part of it, or
+   * delete the row of an entry that it replaces.
+   */
+  holdUntil(entered: Promise<void>): void {
+    const hold: Promise<unknown> = Promise.allSettled([entered]).then(() =>
+      this.#holds.delete(hold)
+    )
+    this.#holds.add(hold)
+    this.#flushing ??= this.#flush()
+  }
+
+  /**
    * Records that `later` replaces `earlier`. The row of `earlier` stays until that of `later` is
    * written.
    */
@@ -259,7 +273,8 @@ export class OutboxRows {
     await this.#expectedWrites
     const { invariants } = this.#dependencies
     try {
-      while (this.#dirty.size + this.#saves.length > 0) {
+      while (this.#dirty.size + this.#saves.length + this.#holds.size > 0) {
+        while (this.#holds.size > 0) await Promise.all(this.#holds)
         if (invariants.broken !== undefined) break
         const groups = this.#nextGroups()
         const failure = groups.length === 0 ? undefined : await this.#write(groups.flat())

@@ -16,6 +16,7 @@ import type { Caller, Callers } from './callers.ts'
 import type { Entries } from './entries.ts'
 import type { OutboxEntry } from './entry.ts'
 import type { EntryMaker } from './entry-maker.ts'
+import type { Waiting } from './entry-state.ts'
 import type { Invariants } from './invariants.ts'
 import type { OutboxRows } from './outbox-rows.ts'
 import type { Sender } from './sender.ts'
@@ -48,7 +49,11 @@ export interface OutboxSteps {
   /** Why the outbox takes no more writes; `undefined` while it runs. */
   stopReason(): StoreError | undefined
   /** @throws `ERR_OUTBOX_FULL` unless one more write of this size fits */
-  mustHaveCapacity(bytes: number): void
+  mustHaveCapacity(bytes: number, replaced?: readonly OutboxEntry[], writes?: number): void
+  /** True if the new entry would become a sibling of too many unsent writes of its key. */
+  hasTooManySiblings(entry: OutboxEntry): boolean
+  /** Adds a new entry, in place of those that it is coalesced with. */
+  enter(entry: OutboxEntry, state: Waiting, replaced: readonly OutboxEntry[]): void
   /**
    * The outbox keeps entries for a while after it has delivered them. This drops the oldest of
    * those if they exceed the limit on their number or their bytes.

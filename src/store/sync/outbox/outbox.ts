@@ -33,10 +33,10 @@ import type { CheckedRequestOptions } from '../../engine/input/options.ts'
 import type { Answer, KnownKey } from '../local/local-view.ts'
 import type { Overlay } from '../local/overlay.ts'
 import type { Span } from '../local/spans.ts'
-import { inSteps, writesPerStep } from '../../engine/runtime/batch-steps.ts'
 import type { Run } from '../../engine/driver/run.ts'
 import { Acknowledgements } from './acknowledgements.ts'
 import { assignBackupDots } from './backup-dots.ts'
+import { BatchEntries } from './batch-entries.ts'
 import { Callers, type Caller } from './callers.ts'
 import { ChangeEvents } from './change-events.ts'
 import { Coalescing } from './coalescing.ts'
@@ -54,7 +54,7 @@ import type { OutboxSteps } from './outbox-steps.ts'
 import { storedHereOutcome, unsentOutcome } from './outcomes.ts'
 import { passOnChange } from './own-changes.ts'
 import { Rebasing } from './rebasing.ts'
-import { outboxFull, tooManyUnsentSiblings } from './refusals.ts'
+import { outboxFull } from './refusals.ts'
 import { RestoreCheck } from './restore-check.ts'
 import { forgetOldest, isRetainedForRestore, mayHaveBeenReaped } from './retention.ts'
 import { RetriedWrites } from './retried-writes.ts'
@@ -97,6 +97,7 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly isDevice: boolean
   readonly offlineKeys: OfflineKeys
   readonly maker: EntryMaker
+  readonly batches: BatchEntries
   readonly drafts: Drafts
   /** Answers a call that repeats a write which the outbox has already. */
   readonly retried: RetriedWrites
@@ -115,8 +116,6 @@ export class Outbox implements Overlay, SendingOutbox {
   readonly dependents: DependentWrites
   readonly events: ChangeEvents = new ChangeEvents()
   view: OutboxView | undefined
-  /** While a large batch is being shown in several steps, this resolves after the last step. */
-  showing: Promise<unknown> | undefined
   /**
    * True once the peer has begun to stop. Its page may be ending, so nobody may hear of a failure
    * any more.
@@ -194,7 +193,9 @@ export class Outbox implements Overlay, SendingOutbox {
       invariants: this.invariants,
       isEnding: () => this.isEnding,
       stopReason: () => this.#stopReason,
-      mustHaveCapacity: bytes => this.mustHaveCapacity(bytes),
+      mustHaveCapacity: (...more) => this.mustHaveCapacity(...more),
+      hasTooManySiblings: entry => this.#hasTooManySiblings(entry),
+      enter: (entry, state, replaced) => this.#enter(entry, state, replaced),
       forgetOldest: () => forgetOldest(this.entries, this.isDevice, this.#forget),
       notifyChange: () => this.onChange?.(),
       show: entry => this.#show(entry),
@@ -211,6 +212,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.delivered = new DeliveredWrites(dependencies, steps)
     this.rebasing = new Rebasing(dependencies, steps, this.delivered)
     this.#coalescing = new Coalescing(dependencies, steps)
+    this.batches = new BatchEntries(dependencies.clock, steps, this.#coalescing)
     this.restores = new RestoreCheck(dependencies, steps, this)
   }
 
@@ -254,6 +256,10 @@ export class Outbox implements Overlay, SendingOutbox {
       this.#sender.restart()
       this.#callers.answerAllDue()
     })
+  }
+
+  get showing(): Promise<unknown> | undefined {
+    return this.batches.showing
   }
 
   /**
@@ -365,67 +371,6 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   /**
-   * Enters the writes of a batch, one for each key, and stores them in one commit. None is sent
-   * before that. The entries are accepted from the start: the refusal of one cannot take back the
-   * others, so it cannot be reported by rejecting the whole call. Returns the outcomes that {@link
-   * put} would.
-   *
-   * @throws `ERR_OUTBOX_FULL`, `ERR_TOO_MANY_SIBLINGS`; then nothing has entered
-   */
-  putAll(writes: readonly Write[], options: CheckedRequestOptions): readonly Promise<PutOutcome>[] {
-    if (this.#stopReason !== undefined) throw this.#stopReason
-    const entries = writes.map(write => this.maker.entryOf(write))
-    if (entries.some(entry => this.#hasTooManySiblings(entry))) throw tooManyUnsentSiblings()
-    this.#rankBatch(entries)
-    const replaced = entries.map((entry, index) =>
-      this.#coalescing.replacedBy(entry, writes[index] as Write)
-    )
-    const bytes = entries.reduce((sum, entry) => sum + entry.bytes, 0)
-    this.mustHaveCapacity(bytes, replaced.flat(), entries.length)
-    // All rows share one commit, so any entry can carry the call's deduplication record.
-    if (options.call !== undefined && entries[0] !== undefined)
-      entries[0].callRecords = [this.deduplication.recordOf(options.call)]
-    const outcomes = entries.map((entry, index) => {
-      const state = new Waiting(true)
-      state.awaitsCommit = true
-      this.#enter(entry, state, replaced[index] ?? [])
-      return this.#callers.wait(entry, entry.request, options, false)
-    })
-    // Encoding so many rows gets a task of its own.
-    if (entries.length > writesPerStep) this.#rows.expect()
-    this.#rows.updateTogether(entries)
-    this.#showAll(entries)
-    return outcomes
-  }
-
-  /**
-   * Gives the entries of a batch their rank. In a batch of both puts and deletes, the deletes get a
-   * later rank, so that they are sent after the puts. That rank also identifies the batch. Any
-   * other batch needs no id, and has 0.
-   */
-  #rankBatch(entries: readonly OutboxEntry[]): void {
-    const { order } = this.entries.at.waiting
-    const rank = order.rankFor(entries)
-    const deletes = entries.filter(({ value }) => value === undefined).length
-    const hasPutsAndDeletes = deletes > 0 && deletes < entries.length
-    const batch = hasPutsAndDeletes ? order.newRank() : 0
-    for (const entry of entries) {
-      entry.batch = batch
-      entry.rank = entry.value === undefined && batch > 0 ? batch : rank
-    }
-  }
-
-  /** Shows the entries of a batch. A large batch takes several tasks, which `showing` awaits. */
-  #showAll(entries: readonly OutboxEntry[]): void {
-    const shown = inSteps(this.#dependencies.clock, entries, entry => this.#show(entry))
-    if (shown === undefined) return
-    const showing = Promise.allSettled([this.showing, shown]).then(() => {
-      if (this.showing === showing) this.showing = undefined
-    })
-    this.showing = showing
-  }
-
-  /**
    * True if the entry would become a sibling of too many unsent writes of its key, because it has
    * not seen them. Entries with `endsStep` are not counted. Such an entry is not an independent
    * value. A later edit was made on top of it, and it stays only because the servers must validate
@@ -470,7 +415,11 @@ export class Outbox implements Overlay, SendingOutbox {
     const count = waiting.size + held.size + refused.size + redirected.size - replaced.length
     const replacedBytes = replaced.reduce((sum, other) => sum + other.bytes, 0)
     const bytes = waiting.bytes + held.bytes + refused.bytes + redirected.bytes - replacedBytes
-    if (count + moreWrites > outboxWritesMax || bytes + moreBytes > outboxBytesMax)
+    const { reserved } = this.batches
+    if (
+      count + reserved.writes + moreWrites > outboxWritesMax ||
+      bytes + reserved.bytes + moreBytes > outboxBytesMax
+    )
       throw outboxFull(count, bytes, refused.size)
   }
 

@@ -99,7 +99,7 @@ export class SendOrder {
   }
 
   /** The rank for these entries, which are made now. */
-  rankFor(entries: readonly OutboxEntry[]): number {
+  rankFor(entries: readonly Pick<OutboxEntry, 'name'>[]): number {
     const mustWait = this.#resolvedLists.some(list => entries.some(each => listOf(each) !== list))
     return mustWait ? this.newRank() : this.#lastRank
   }

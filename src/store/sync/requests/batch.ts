@@ -145,42 +145,52 @@ export class Batches {
     if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
       throw madeToFailedEdit()
 
-    const outcomes = this.#putIntoOutbox(writes, { ...request, signal: undefined })
-    releaseLocks()
-    const isDurable = (outcome: PutOutcome): boolean => {
-      countEnded()
-      return durableOrThrow(outcome)
-    }
-    const durability = Promise.all(outcomes.map(outcome => outcome.then(isDurable))).catch(
-      (error: unknown) => {
-        throw withoutRequestId(error)
-      }
-    )
+    const durability = Promise.withResolvers<boolean>()
     // After an abort the writes go on, and nobody waits for them.
-    durability.catch(() => undefined)
+    durability.promise.catch(() => undefined)
+    let durable = true
+    const onEnded = (outcome: PutOutcome): void => {
+      if (outcome.status !== 'ok') return durability.reject(refusedInBatch(outcome))
+      durable &&= outcome.durable
+      countEnded()
+      if (ended === writes.length) durability.resolve(durable)
+    }
+    const onFailed = (error: unknown): void => durability.reject(withoutRequestId(error))
+    if (writes.length === 0) durability.resolve(true)
+    const entering = this.#putIntoOutbox(
+      writes,
+      { ...request, signal: undefined },
+      outcome => void outcome.then(onEnded, onFailed)
+    )
+    if (entering !== undefined) await entering
+    releaseLocks()
     // The caller is told `'entered'` only once the local view shows the writes.
     if (outbox.showing !== undefined) await outbox.showing
     // This tells the queue of calls that the peer makes progress.
     run.calls.advanced()
     call.back('entered').catch(() => undefined)
 
-    const areDurable = await untilAborted([signal], () => durability)
-    if (areDurable === undefined) throw abortedLate(signal)
+    const isDurable = await untilAborted([signal], () => durability.promise)
+    if (isDurable === undefined) throw abortedLate(signal)
     if (writes.length > 0) this.#dependencies.wrote()
     outbox.deduplication.succeeded(request.call)
-    return { durable: areDurable.every(Boolean) }
+    return { durable: isDurable }
   }
 
+  /** Returns a promise if the writes enter in several tasks. */
   #putIntoOutbox(
     writes: readonly Write[],
-    options: CheckedRequestOptions
-  ): readonly Promise<PutOutcome>[] {
+    options: CheckedRequestOptions,
+    onOutcome: (outcome: Promise<PutOutcome>) => void
+  ): Promise<void> | undefined {
     const { outbox } = this.#dependencies
     const [first] = writes
-    if (first === undefined || writes.length > 1) return outbox.putAll(writes, options)
+    if (first === undefined || writes.length > 1)
+      return outbox.batches.enter(writes, options, onOutcome)
     // A batch of a single write is treated as an ordinary put. If the owners refuse that write
     // while the call still waits, the call fails, and nothing stays in the outbox.
-    return [this.#writes.answer(first.key, outbox.put(first, options, {}), options)]
+    onOutcome(this.#writes.answer(first.key, outbox.put(first, options, {}), options))
+    return undefined
   }
 
   /**
@@ -246,6 +256,7 @@ export class Batches {
           copy: copies[index],
           leavesAddress: addresses[index] !== undefined
         }))
+        if (keys.length > keysPerPage) await slice.pauseIfOver()
         const answer = await back({ from, rounds })
         for (const [index, planned] of answer.entries()) {
           const { key } = page[index] as BatchKey
@@ -371,11 +382,10 @@ async function allEnded<Value>(promises: readonly Promise<Value>[]): Promise<Val
   return Promise.all(promises)
 }
 
-function durableOrThrow(outcome: PutOutcome): boolean {
-  if (outcome.status === 'ok') return outcome.durable
+function refusedInBatch(outcome: PutOutcome): StoreError {
   const cause = putError(outcome)
   const { reason } = cause.details
-  throw new StoreError(
+  return new StoreError(
     cause.code,
     'The owners have refused a write of this batch: see the cause. peer.refused() lists it, ' +
       'with the deletes of the batch, which were not made. The other writes go on.',
