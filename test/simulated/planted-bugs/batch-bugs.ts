@@ -55,6 +55,14 @@ export const batchBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'large-batch-stored-while-it-enters',
+    breaks: "another write's commit stores a part of a large batch",
+    file: batchEntries,
+    find: 'steps.rows.holdUntil(entering)',
+    replace: 'for (const entry of entries) steps.rows.update(entry)',
+    foundBy
+  },
+  {
     name: 'large-batch-shown-in-parts',
     breaks: 'a live value shows a part of a large batch',
     file: batchEntries,

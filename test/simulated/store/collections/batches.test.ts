@@ -1,6 +1,7 @@
 /** `peer.batch`, and the order in which awaited writes reach a server. */
 import { describe, expect, test, vi } from 'vitest'
 import { batchBytesMax, batchWritesMax, valueBytesMax } from '../../../../src/dynamo/core/limits.ts'
+import { prefixes } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
 import type { Batch } from '../../../../src/store/api/batch.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import { counter, text } from '../../../../src/store/crdt/data-types.ts'
@@ -262,6 +263,35 @@ describe('a client', () => {
       })
     )
     expect(Math.max(...commits)).toBeGreaterThanOrEqual(1500)
+  })
+
+  test('stores no part of a large batch early, when another write enters between its tasks', async () => {
+    const { cluster, device } = await begin()
+    await cutOff(cluster, device)
+    const peer = await cluster.ask(device, async running => running)
+    const { context } = await cluster.ask(device, () => peer.put('u:0', null, 'unsent'))
+    const commits: (readonly string[])[] = []
+    cluster.observer = {
+      becameDurable: (at, rows) => {
+        const outbox = rows.filter(({ key }) => key[0] === prefixes.outbox[0])
+        if (at === device && outbox.length > 0) commits.push(outbox.map(({ type }) => type))
+      }
+    }
+    // One write is made in each of the tasks that follow the batch's reads.
+    const type = (left: number): void => {
+      cluster.time.watch(peer.put(`u:typed${left}`, null, 'x'))
+      if (left > 1) cluster.time.after(0, () => type(left - 1))
+    }
+    const fill = (batch: Batch): void => {
+      batch.put('u:0', context, 'replaces the unsent one')
+      for (let index = 1; index < 1500; index++) batch.put(`u:${index}`, null, 'x')
+    }
+    const onProgress = (share: number): void => (share === 0.5 ? type(8) : undefined)
+    await cluster.ask(device, () => peer.batch(fill, { onProgress }))
+    await cluster.run(1000)
+    const withDelete = commits.filter(types => types.includes('delete'))
+    expect(withDelete.map(({ length }) => length >= 1501)).toEqual([true])
+    expect(commits.flat().length).toBe(1509)
   })
 
   test('takes several tasks for a large batch, and shows it in one change', async () => {
