@@ -2,7 +2,7 @@
  * Reads the scopes of a collection from the names of its stored lists. A *scope* is an argument of
  * `collection.in(scope)`, such as a team's id, and each has a list of its own.
  */
-import { isAddressList } from '../../dynamo/core/move-traces.ts'
+import { isAddressList } from '../../dynamo/core/forwarding-address.ts'
 import { isLogName } from '../../dynamo/core/document-log.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'

@@ -3,12 +3,8 @@
  * where the entry went (`dynamo/core/move-traces.ts`). An address has none of the entry's content.
  * But it has the entry's id, which can be personal data, such as a name.
  */
-import {
-  addressListOf,
-  isAddressList,
-  placesIn,
-  type EntryPath
-} from '../../dynamo/core/move-traces.ts'
+import type { EntryPath } from '../../dynamo/core/move-traces.ts'
+import { addressListOf, isAddressList, placesIn } from '../../dynamo/core/forwarding-address.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import type { RangeEntry } from '../../store/api/requests.ts'
 import { textOf, utf8 } from '../../store/support/text.ts'

@@ -3,7 +3,7 @@
  * collections and files. Her *own* entries, those that she has authored in shared collections, are
  * erased only on request. Each step is idempotent, so a crashed erasure can be run again.
  */
-import { isAddressList } from '../../dynamo/core/move-traces.ts'
+import { isAddressList } from '../../dynamo/core/forwarding-address.ts'
 import { isLogName } from '../../dynamo/core/document-log.ts'
 import { entryOfWrite } from '../../dynamo/core/log-keys.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'

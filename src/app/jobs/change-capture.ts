@@ -17,7 +17,8 @@
  * During a deploy, servers have different models. If this server's model cannot read a change, the
  * server does not write the history record, and leaves that to a worker, through the queue.
  */
-import { isAddressList, isMoveTombstone } from '../../dynamo/core/move-traces.ts'
+import { isMoveTombstone } from '../../dynamo/core/move-traces.ts'
+import { isAddressList } from '../../dynamo/core/forwarding-address.ts'
 import { toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { replicaOf, writerOf } from '../../dynamo/core/identifiers.ts'
 import { actionRecordMsMax } from '../../dynamo/core/limits.ts'

@@ -2,7 +2,7 @@
  * What the routes of the *console*, the web page of `dynamesh browse`, work with: access to the
  * cluster, and the app's model if `--model` names one.
  */
-import { isAddressList } from '../../dynamo/core/move-traces.ts'
+import { isAddressList } from '../../dynamo/core/forwarding-address.ts'
 import { decodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'

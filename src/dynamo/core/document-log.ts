@@ -58,3 +58,15 @@ export function documentOf(key: Uint8Array): Uint8Array | undefined {
   const isAtSlash = path[length] === SLASH && String(length) === lengthDigits
   return isAtSlash ? itemKey(path.subarray(0, length), path.subarray(length + 1)) : undefined
 }
+
+/**
+ * Given the key of an item of a log, returns the key of the log's document. For any other key it
+ * returns `undefined`. The argument and the result are strings with one character for each byte
+ * ({@link toMapKey}).
+ */
+export function documentNamed(name: string): string | undefined {
+  const document = name.includes(logMarker)
+    ? documentOf(Uint8Array.from(name, character => character.charCodeAt(0)))
+    : undefined
+  return document && toMapKey(document)
+}

@@ -31,15 +31,3 @@ export function entryOfWrite(key: Uint8Array): Uint8Array | undefined {
   const document = documentOf(key)
   return document && partsOf(document)?.[1]
 }
-
-/**
- * Given the key of an item of a log, returns the key of the log's document. For any other key it
- * returns `undefined`. The argument and the result are strings with one character for each byte
- * ({@link toMapKey}).
- */
-export function documentNamed(name: string): string | undefined {
-  const document = name.includes(logMarker)
-    ? documentOf(Uint8Array.from(name, character => character.charCodeAt(0)))
-    : undefined
-  return document && toMapKey(document)
-}

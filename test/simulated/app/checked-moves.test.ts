@@ -1,6 +1,6 @@
 /** Under a model, an edit follows its entry within the team, and is refused between teams. */
 import { expect, test } from 'vitest'
-import { addressListOf } from '../../../src/dynamo/core/move-traces.ts'
+import { addressListOf } from '../../../src/dynamo/core/forwarding-address.ts'
 import {
   counter,
   moveEntry,

@@ -5,7 +5,7 @@
  * the help texts. `inScope` and `ofUser` use `scope` for just the team's or user's part of that
  * name, here `firm`.
  */
-import { isAddressList } from '../../../dynamo/core/move-traces.ts'
+import { isAddressList } from '../../../dynamo/core/forwarding-address.ts'
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
 import { authorOf, isChosenId, userGroup } from '../../../app/model/ids.ts'
 import { documentOf } from '../../../dynamo/core/document-log.ts'

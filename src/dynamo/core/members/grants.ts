@@ -14,7 +14,7 @@
  */
 import { equalBytes, toMapKey } from '../bytes/bytes.ts'
 import { entryOfWrite } from '../log-keys.ts'
-import { isAddressList } from '../move-traces.ts'
+import { isAddressList } from '../forwarding-address.ts'
 import { partsOf } from '../ring/two-part-key.ts'
 import {
   grantsOver,

@@ -12,7 +12,7 @@
  * copied into the *group record* (`KnownGroup`), which the device keeps outside the peer's storage.
  * The edits stay there until the group has them, or she discards them.
  */
-import { isAddressList } from '../../../dynamo/core/move-traces.ts'
+import { isAddressList } from '../../../dynamo/core/forwarding-address.ts'
 import { fromHex, toBase64Url, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { epochOf, writerOf, type PeerId } from '../../../dynamo/core/identifiers.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'

@@ -22,14 +22,8 @@ import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type { DataTypeCollectionOptions } from '../../api/collections.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
-import {
-  arrivalOf,
-  byArrival,
-  lineageOf,
-  missedMoveMsOf,
-  withArrival,
-  withMissedMove
-} from '../../crdt/arrivals.ts'
+import { arrivalOf, missedMoveMsOf, withMissedMove } from '../../crdt/arrivals.ts'
+import { byArrival, lineageOf, withArrival } from '../../crdt/lineage.ts'
 import { ancestorsOf, areOneEntry, mayHaveForgotten } from '../../crdt/common-history.ts'
 import { encodeStore, type DotStore } from '../../crdt/dot-store.ts'
 import { leftOutVersions, withFieldsOf } from '../../crdt/left-out-fields.ts'

@@ -16,7 +16,8 @@
 import { isMoveTombstone, movedReasons } from '../../../dynamo/core/move-traces.ts'
 import type { Sibling } from '../../../dynamo/core/versions/record.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
-import { byArrival, lineageOf, withMissedMove } from '../../crdt/arrivals.ts'
+import { withMissedMove } from '../../crdt/arrivals.ts'
+import { byArrival, lineageOf } from '../../crdt/lineage.ts'
 import type { MovedWrite, RedirectResult } from '../../sync/outbox/moved-writes.ts'
 import type { BatchDependencies } from './batch.ts'
 import {

@@ -9,13 +9,8 @@
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { storedRequest } from '../../../dynamo/core/request-names.ts'
-import {
-  addressListOf,
-  isClosedMove,
-  movedReasons,
-  placesIn,
-  type EntryPath
-} from '../../../dynamo/core/move-traces.ts'
+import { isClosedMove, movedReasons, type EntryPath } from '../../../dynamo/core/move-traces.ts'
+import { addressListOf, placesIn } from '../../../dynamo/core/forwarding-address.ts'
 import { formatDot } from '../../../dynamo/core/versions/dot.ts'
 import type { Peer } from '../../api/peer.ts'
 import type { SiblingInfo } from '../../api/requests.ts'

@@ -6,7 +6,7 @@
  * the app retries or discards it. The app may run in another tab than the outbox. So the results of
  * those two calls are plain data, which can be sent between tabs.
  */
-import { isAddressKey } from '../../../dynamo/core/move-traces.ts'
+import { isAddressKey } from '../../../dynamo/core/forwarding-address.ts'
 import { counted } from '../../../dynamo/core/text/counted.ts'
 import { StoreError, type ErrorCode, type WriteOutcome } from '../../../dynamo/core/errors.ts'
 import { outboxBytesMax, outboxWritesMax } from '../../../dynamo/core/limits.ts'

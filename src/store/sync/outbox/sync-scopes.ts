@@ -11,7 +11,7 @@
  * for the whole peer, `*` and the list's prefix for a list, and `=` and the key for a key.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
-import { documentNamed } from '../../../dynamo/core/log-keys.ts'
+import { documentNamed } from '../../../dynamo/core/document-log.ts'
 import { listNameOf, listPrefix, prefixName } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { SyncState } from '../../api/sync.ts'
 import type { CheckedScope } from '../../engine/input/call-input.ts'

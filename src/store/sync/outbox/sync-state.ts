@@ -23,8 +23,7 @@
  *   acknowledges it, `held` while only other devices have it, or `refused`.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
-import { documentOf } from '../../../dynamo/core/document-log.ts'
-import { documentNamed } from '../../../dynamo/core/log-keys.ts'
+import { documentNamed, documentOf } from '../../../dynamo/core/document-log.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
 import { InFlightMap } from '../../../dynamo/core/containers/in-flight-map.ts'
 import { failedKeysMax } from '../../../dynamo/core/limits.ts'

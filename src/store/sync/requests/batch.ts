@@ -18,7 +18,7 @@
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { moveFollowedMs, outboxInFlightMax } from '../../../dynamo/core/limits.ts'
-import { keyAt } from '../../../dynamo/core/move-traces.ts'
+import { keyAt } from '../../../dynamo/core/forwarding-address.ts'
 import { retryIdOf } from '../../../dynamo/core/request-names.ts'
 import { seenByWriter } from '../../../dynamo/core/versions/beginning.ts'
 import { openContext } from '../../../dynamo/core/versions/context-token.ts'

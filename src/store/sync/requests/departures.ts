@@ -14,13 +14,11 @@
  * The running peer decides, because it has the ticket, whose grants say what the user may write.
  */
 import {
-  addressListOf,
   codecMoveMissedBy,
-  keyAt,
   moveTombstone,
-  placesIn,
   type EntryPath
 } from '../../../dynamo/core/move-traces.ts'
+import { addressListOf, keyAt, placesIn } from '../../../dynamo/core/forwarding-address.ts'
 import { counterOf, withoutDots } from '../../../dynamo/core/versions/causal-context.ts'
 import {
   maximalSiblings,

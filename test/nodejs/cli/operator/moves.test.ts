@@ -1,7 +1,7 @@
 /** A move's forwarding address is no entry for any tool. A backup keeps it, and an erasure takes it. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { isAddressList } from '../../../../src/dynamo/core/move-traces.ts'
+import { isAddressList } from '../../../../src/dynamo/core/forwarding-address.ts'
 import { partsOf } from '../../../../src/dynamo/core/ring/two-part-key.ts'
 import { moveEntry, type Peer } from '../../../../src/entry/nodejs.ts'
 import { eraseEntry, startServer } from '../../../../src/entry/server.ts'

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { moveFollowedMs } from '../../../../src/dynamo/core/limits.ts'
-import { addressListOf } from '../../../../src/dynamo/core/move-traces.ts'
+import { addressListOf } from '../../../../src/dynamo/core/forwarding-address.ts'
 import { beginningPrefix } from '../../../../src/dynamo/core/versions/overdue.ts'
 import {
   counter,
@@ -18,7 +18,8 @@ import {
   type Peer
 } from '../../../../src/entry/public.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
-import { withArrival, withMissedMove } from '../../../../src/store/crdt/arrivals.ts'
+import { withMissedMove } from '../../../../src/store/crdt/arrivals.ts'
+import { withArrival } from '../../../../src/store/crdt/lineage.ts'
 import { decodeStore, encodeStore } from '../../../../src/store/crdt/dot-store.ts'
 import { ada as server } from '../../../setup/dynamo/cast.ts'
 import { guardedCluster, own } from '../../authority.ts'

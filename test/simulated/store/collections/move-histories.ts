@@ -5,7 +5,7 @@
 import { expect } from 'vitest'
 import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
-import { isAddressList } from '../../../../src/dynamo/core/move-traces.ts'
+import { isAddressList } from '../../../../src/dynamo/core/forwarding-address.ts'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
 import {
   counter,

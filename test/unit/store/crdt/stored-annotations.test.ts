@@ -5,7 +5,7 @@ import { arrivalOf } from '../../../../src/store/crdt/arrivals.ts'
 import { number, record, text } from '../../../../src/store/crdt/data-types.ts'
 import { decodeStoreText } from '../../../../src/store/crdt/dot-store.ts'
 import { dataTypeFormat } from '../../../../src/store/peer/collections/formats.ts'
-import { placesIn } from '../../../../src/dynamo/core/move-traces.ts'
+import { placesIn } from '../../../../src/dynamo/core/forwarding-address.ts'
 import { siblingsOf, World } from './pages.ts'
 
 const ada = `12D3KooW${'0'.repeat(44)}`
