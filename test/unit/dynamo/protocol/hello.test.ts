@@ -152,7 +152,7 @@ describe('a hello', () => {
   test('is read back as it was written', () => {
     expect(decodeHello(encodeHello(shop, greeting(ben)))).toEqual({
       versionMin: 7,
-      versionMax: 7,
+      versionMax: 8,
       configuration: shop,
       greeting: greeting(ben)
     })

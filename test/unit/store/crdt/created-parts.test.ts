@@ -5,7 +5,7 @@ import { CreatedParts } from '../../../../src/store/crdt/created-parts.ts'
 import { topOf } from '../../../../src/store/crdt/moves.ts'
 
 const partOf = (list: string, id: string, atMs = 0) => ({
-  place: topOf({ list, id } }),
+  place: topOf({ list, id }),
   atMs
 })
 
