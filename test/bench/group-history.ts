@@ -42,8 +42,7 @@ function note(title: string, value: unknown, isCompared = true): void {
 
 interface Device {
   call(expression: string): Promise<unknown>
-  /** Also notes the call's longest task. */
-  measure(title: string, expression: string): Promise<Spent>
+  measure(expression: string): Promise<Spent>
   readonly link: string
 }
 
@@ -60,9 +59,8 @@ const parts: Readonly<Record<string, () => Promise<void>>> = {
     for (let round = 0; round < rounds; round++)
       await withAndWithout(async (ada, hasHistory) => {
         for (const kind of ['put', 'update', 'delete']) {
-          const title = `5,000 ${kind}s`
-          const { cpuMs } = await ada.measure(title, `batch('${kind}', 5000)`)
-          note(`CPU ms of ${title}`, cpuMs, hasHistory)
+          const { cpuMs } = await ada.measure(`batch('${kind}', 5000)`)
+          note(`CPU ms of 5,000 ${kind}s`, cpuMs, hasHistory)
         }
       })
   },
@@ -85,15 +83,26 @@ const parts: Readonly<Record<string, () => Promise<void>>> = {
         })
   },
 
+  /** These are times and no ratios, so one browser runs at a time. */
   async tasks() {
-    for (let round = 0; round < rounds; round++)
+    const noteTasks = async (ada: Device, title: string, expression: string): Promise<void> => {
+      const { longestTaskMs, longestWorkMs } = await ada.measure(expression)
+      note(`longest task of ${title}, ms`, longestTaskMs)
+      note(`the same of ${title} without major garbage collections`, longestWorkMs)
+    }
+    for (let round = 0; round < rounds; round++) {
+      await inNewGroup(true, async ada => {
+        for (const kind of ['put', 'update', 'delete'])
+          await noteTasks(ada, `5,000 ${kind}s`, `batch('${kind}', 5000)`)
+      })
       await inNewGroup(true, async ada => {
         for (const kind of ['put', 'delete']) await ada.call(`batch('${kind}', 1000)`)
-        await ada.measure('100 lines', 'lines(100)')
-        await ada.measure('a bin of 1,000', 'bin(1000)')
-        await ada.measure('emptying that bin', 'emptyBin()')
-        await ada.measure('an entry of 1 MiB', 'largeEntry()')
+        await noteTasks(ada, '100 lines', 'lines(100)')
+        await noteTasks(ada, 'a bin of 1,000', 'bin(1000)')
+        await noteTasks(ada, 'emptying that bin', 'emptyBin()')
+        await noteTasks(ada, 'an entry of 1 MiB', 'largeEntry()')
       })
+    }
   }
 }
 
@@ -133,16 +142,9 @@ function inNewGroup(hasHistory: boolean, work: (ada: Device) => Promise<void>): 
   return inNewBrowser(async browser => {
     const tab = await load(browser)
     const call: Device['call'] = expression => tab.evaluate(`historyPage.${expression}`)
-    const measure: Device['measure'] = async (title, expression) => {
+    const measure: Device['measure'] = async expression => {
       await atRest(tab)
-      const spent = await spentOn(browser, () => call(expression), { tracesCollections: true })
-      note(`longest task of ${title}, ms`, spent.longestTaskMs, hasHistory)
-      note(
-        `the same of ${title} without major garbage collections`,
-        spent.longestWorkMs,
-        hasHistory
-      )
-      return spent
+      return spentOn(browser, () => call(expression), { tracesCollections: true })
     }
     await work({ call, measure, link: String(await call(`create('${relay.url}', ${hasHistory})`)) })
   })
