@@ -89,7 +89,7 @@ async function newestRecords(
   return records
 }
 
-async function isDeleted(list: RecordSource, entry: string): Promise<boolean> {
+export async function isDeleted(list: RecordSource, entry: string): Promise<boolean> {
   const found = await list.get(list.name, entry)
   // A move through a collection without a history leaves no record, but marks its tombstone.
   return found?.siblings.every(({ value, isMove }) => value === undefined && !isMove) ?? false

@@ -4,20 +4,15 @@
  */
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Batch } from '../../store/api/batch.ts'
-import type { GetResult, RangeResult } from '../../store/api/requests.ts'
 import { recordListOf } from '../../store/support/history-lists.ts'
 import { entryPrefixOne } from './earlier-releases/format-one.ts'
-import { endOf, inGroups, type Reader } from './reader.ts'
+import { inGroups, type Reader } from './reader.ts'
 import { prefixOf, timePrefixOf } from './record.ts'
 import type { RecordSource } from './recorded-list.ts'
+import { claimsOf, itemsIn, pageMax, type ItemRange, type StoredItem } from './stored-items.ts'
 
-const pageMax = { items: 100, bytes: 2 ** 20 } as const
 /** An erasure follows an entry back through this many moves. */
 const movesMax = 256
-
-interface StoredItem extends Pick<GetResult, 'siblings' | 'context'> {
-  readonly key: readonly [list: string, item: string]
-}
 
 /** Collects writes, and makes them in batches of bounded size. */
 class Writes {
@@ -48,7 +43,7 @@ export async function endRecordsBy(
   expiresAt: number
 ): Promise<void> {
   const writes = new Writes(list)
-  for await (const { key, siblings, context } of itemsOf(list, entry, false)) {
+  for await (const { key, siblings, context } of itemsOf(list, entry, { mayBePartial: true })) {
     const { value } = siblings.find(each => (each.expiresAt ?? Infinity) > expiresAt) ?? {}
     if (value !== undefined)
       await writes.add(batch => batch.put(key, context, value, { expiresAt }), value.length)
@@ -56,12 +51,14 @@ export async function endRecordsBy(
   await writes.flush()
 }
 
-/** One call's erasure of the past of some entries. It is complete after `end`. */
+/** One call's erasure of the past of some entries. It is stored after `commit`. */
 export class Erasure {
   readonly #reader: Reader
   readonly #writes: Writes
   /** The manifests of the erased records, each with its list. */
   readonly #manifests = new Map<string, RecordSource>()
+  /** The first entry with a record that could not be read. */
+  #damaged: string | undefined
 
   constructor(reader: Reader, list: RecordSource) {
     this.#reader = reader
@@ -77,8 +74,12 @@ export class Erasure {
       { list, entry, leftMs: Infinity }
     ]
     for (const place of places) {
-      const range = { order: 'entry', entry: place.entry, expected: Infinity, since: '0' } as const
-      for await (const { body, manifest } of this.#reader.records(place.list, range)) {
+      for await (const { claim } of claimsOf(place.list, place.entry)) {
+        if (claim === undefined) {
+          this.#damaged ??= entry
+          continue
+        }
+        const { body, manifest } = claim
         if (manifest !== undefined) this.#manifests.set(manifest, place.list)
         const { at, from, type } = body
         // Another entry has taken the id since, and its past stays.
@@ -89,7 +90,7 @@ export class Erasure {
       }
     }
     for (const place of places.toReversed())
-      for await (const item of itemsOf(place.list, place.entry, true, place.until))
+      for await (const item of itemsOf(place.list, place.entry, { until: place.until }))
         await this.#delete(item)
   }
 
@@ -97,7 +98,7 @@ export class Erasure {
    * Deletes the manifests that have no record left. A record that this device merely lacks may be
    * on its way, so only a tombstone counts.
    */
-  async end(): Promise<void> {
+  async commit(): Promise<void> {
     await this.#writes.flush()
     for (const [id, list] of this.#manifests) {
       const manifest = await this.#reader.stored.manifest(list, id)
@@ -108,7 +109,18 @@ export class Erasure {
         if (copy !== undefined) await this.#delete(copy)
       }
     }
+    this.#manifests.clear()
     await this.#writes.flush()
+  }
+
+  /** Throws if a record was unreadable, since it may have been the only way to an earlier place. */
+  mustBeComplete(): void {
+    if (this.#damaged === undefined) return
+    throw new StoreError(
+      'ERR_RECORD_CORRUPT',
+      `A record of ${JSON.stringify(this.#damaged)} was damaged, or could not be decrypted. All ` +
+        'that was found is erased. If the entry was ever moved, erase it under its earlier ids too.'
+    )
   }
 
   #delete({ key, context }: StoredItem): Promise<void> {
@@ -116,13 +128,14 @@ export class Erasure {
   }
 }
 
+export async function isErased(list: RecordSource, item: string): Promise<boolean> {
+  const { siblings = [] } = (await list.get(recordListOf(list.name, 'entry'), item)) ?? {}
+  return siblings.length > 0 && !siblings.some(({ value }) => value)
+}
+
 async function areErased(list: RecordSource, items: readonly string[]): Promise<boolean> {
-  const isErased = async (item: string): Promise<boolean> => {
-    const { siblings = [] } = (await list.get(recordListOf(list.name, 'entry'), item)) ?? {}
-    return siblings.length > 0 && !siblings.some(({ value }) => value)
-  }
   for await (const group of inGroups(items))
-    if ((await Promise.all(group.map(isErased))).includes(false)) return false
+    if ((await Promise.all(group.map(item => isErased(list, item)))).includes(false)) return false
   return true
 }
 
@@ -136,30 +149,21 @@ async function storedItem(
   return { key: [recordList, item], siblings: found.siblings, context: found.context }
 }
 
-/** Yields all that is stored of an entry's records, as far as their ids are below `until`. */
+/** Yields all that is stored of an entry's records. */
 async function* itemsOf(
   list: RecordSource,
   entry: string,
-  mustBeWhole: boolean,
-  until = endOf('')
+  range: Omit<ItemRange, 'prefix'>
 ): AsyncGenerator<StoredItem> {
-  const sources = [
-    { recordList: recordListOf(list.name, 'part'), prefix: prefixOf(entry) },
-    { recordList: recordListOf(list.name, 'entry'), prefix: prefixOf(entry) },
-    { recordList: recordListOf(list.name, 'entry', 1), prefix: entryPrefixOne(entry), isOne: true }
-  ]
-  for (const { recordList, prefix, isOne } of sources) {
-    let from: string | Uint8Array | undefined = prefix
-    while (from !== undefined) {
-      const bounds = { from, to: prefix + until, limit: pageMax.items, bytesMax: pageMax.bytes }
-      const page: RangeResult = await list.range(recordList, bounds)
-      if (mustBeWhole && !page.isWhole) throw notWhole()
-      for (const { itemText = '', siblings, context } of page.entries) {
-        if (isOne) yield* copiesOfFormatOne(list, itemText.slice(prefix.length))
-        yield { key: [recordList, itemText], siblings, context }
-      }
-      from = page.next
-    }
+  for (const order of ['part', 'entry'] as const)
+    yield* itemsIn(list, recordListOf(list.name, order), { ...range, prefix: prefixOf(entry) })
+  const prefix = entryPrefixOne(entry)
+  for await (const item of itemsIn(list, recordListOf(list.name, 'entry', 1), {
+    ...range,
+    prefix
+  })) {
+    yield* copiesOfFormatOne(list, item.key[1].slice(prefix.length))
+    yield item
   }
 }
 
@@ -169,11 +173,4 @@ async function* copiesOfFormatOne(list: RecordSource, id: string): AsyncGenerato
     const copy = await storedItem(list, recordListOf(list.name, order, 1), id)
     if (copy !== undefined) yield copy
   }
-}
-
-export function notWhole(): StoreError {
-  return new StoreError(
-    'ERR_NOT_KNOWN_YET',
-    'This device has only a part of the history, so it cannot erase it. Try again after its first sync.'
-  )
 }

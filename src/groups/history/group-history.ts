@@ -28,13 +28,15 @@ import { peerHistories, recordListOf, type OpenRecord } from '../../store/suppor
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { liveAnswer } from './live-answer.ts'
 import { readBin } from './bin.ts'
-import { Erasure, notWhole } from './erase.ts'
+import { Erasure } from './erase.ts'
+import { hiddenDeletes } from './hidden-deletes.ts'
 import { readBinLines, readLines, readUnconfirmed } from './queries.ts'
 import { inGroups, Reader } from './reader.ts'
 import { RecordWriter, type WriterDependencies } from './record-writer.ts'
-import { RecordedList } from './recorded-list.ts'
+import { RecordedList, type RecordSource } from './recorded-list.ts'
 import { Recorder } from './recorder.ts'
 import { restore, type RecordedWrite } from './restore.ts'
+import { notWhole } from './stored-items.ts'
 
 /** The history of one peer. */
 interface PeerHistory {
@@ -205,7 +207,9 @@ export class GroupHistory implements GroupHistoryCalls {
       restore: async line => restore(reader(), list, line, recorded),
       erase: async id => {
         const entry = checkedId(id)
-        await this.#erasing(list, erasure => erasure.erase(list.forErasure(), entry))
+        const erasure = new Erasure(reader(), list)
+        await this.#erasing(list, erasure, source => erasure.erase(source, entry))
+        erasure.mustBeComplete()
       },
       emptyBin: async (only?: unknown) => {
         // There is no undo, so `emptyBin('milk')` must not erase the rest of the bin.
@@ -229,15 +233,15 @@ export class GroupHistory implements GroupHistoryCalls {
 
   async #erasing<Result>(
     list: RecordedList,
-    work: (erasure: Erasure) => Promise<Result>
+    erasure: Erasure,
+    work: (source: RecordSource) => Promise<Result>
   ): Promise<Result> {
     const history = this.#historyOf(list)
     // An event that is still on the disk would become a record after the erasure.
     await history.flush()
     await history.recorderOf(list).mustHaveFlushed()
-    const erasure = new Erasure(history.reader, list)
-    const result = await work(erasure)
-    await erasure.end()
+    const result = await work(list.forErasure())
+    await erasure.commit()
     return result
   }
 
@@ -245,17 +249,30 @@ export class GroupHistory implements GroupHistoryCalls {
     const { reader } = this.#historyOf(list)
     const first = await list.range(recordListOf(list.name, 'bin'), { limit: 1 })
     if (!first.isWhole) throw notWhole()
-    const erasePage = async (erasure: Erasure): Promise<number> => {
-      const source = list.forErasure()
-      const { deletes } = await readBin(reader, list, binPageMax, source)
-      const slice = list.newTimeSlice()
-      for await (const group of inGroups(deletes)) {
+    const erasure = new Erasure(reader, list)
+    const slice = list.newTimeSlice()
+    const eraseAll = async (
+      source: RecordSource,
+      entries: Iterable<string> | AsyncIterable<string>
+    ): Promise<void> => {
+      for await (const group of inGroups(entries)) {
         await slice.pauseIfOver()
-        await Promise.all(group.map(({ body }) => erasure.erase(source, body.entry)))
+        await Promise.all(group.map(entry => erasure.erase(source, entry)))
       }
+    }
+    const erasePage = async (source: RecordSource): Promise<number> => {
+      const { deletes } = await readBin(reader, list, binPageMax, source)
+      await eraseAll(
+        source,
+        deletes.map(({ body }) => body.entry)
+      )
       return deletes.length
     }
-    while ((await this.#erasing(list, erasePage)) === binPageMax);
+    while ((await this.#erasing(list, erasure, erasePage)) === binPageMax);
+    await this.#erasing(list, erasure, source =>
+      eraseAll(source, hiddenDeletes(reader, source, slice))
+    )
+    erasure.mustBeComplete()
   }
 }
 

@@ -21,7 +21,7 @@ const bodyBytesMax = (partsMax - 1) * partBytesMax
 const timeDigits = 12
 const sequenceDigits = 4
 const hashDigits = 32
-const entryDigits = 16
+export const entryDigits = 16
 export const idDigits: number = timeDigits + sequenceDigits + hashDigits
 export const sequenceMax: number = 16 ** sequenceDigits
 /** No path of a file is longer. */

@@ -10,12 +10,15 @@ import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import type { SiblingInfo } from '../../store/api/requests.ts'
 import { recordListOf } from '../../store/support/history-lists.ts'
 import type { GroupSigning } from '../people/cards/signing.ts'
-import { verifyRecordOne } from './earlier-releases/format-one.ts'
+import { claimInOne, verifyRecordOne } from './earlier-releases/format-one.ts'
 import { verifyManifest, type Manifest } from './manifest.ts'
 import { decodeBody, firstPartOf, fitsId, idInItem, prefixOf, type Verified } from './record.ts'
 import type { RecordSource } from './recorded-list.ts'
 
 type Siblings = readonly SiblingInfo[]
+
+/** What a record says, whoever has signed it. */
+export type Claim = Pick<Verified, 'body' | 'manifest'>
 
 export class StoredRecords {
   readonly #signing: GroupSigning
@@ -34,15 +37,11 @@ export class StoredRecords {
     const id = idInItem(item)
     const recordList = recordListOf(list.name, 'entry')
     for (const { bytes, expiresAt } of await valuesOf(list, recordList, item, read)) {
-      const { manifest: manifestId, further, part } = firstPartOf(bytes)
-      const encoded = further === 0 ? part : await withFurtherParts(list, item, part, further)
-      if (!fitsId(id, encoded)) continue
-      const manifest = await this.manifest(list, manifestId)
-      const body = decodeBody(encoded)
-      if (manifest === undefined || body === undefined) continue
-      const listed = body.type === 'deleted' ? manifest.deletes : manifest.others
-      if (listed.includes(item) && item.startsWith(prefixOf(body.entry)))
-        return { id, user: manifest.user, body, expiresAt, manifest: manifestId }
+      const claim = await claimIn(list, item, bytes)
+      const manifest = claim && (await this.manifest(list, claim.manifest))
+      if (claim === undefined || manifest === undefined) continue
+      const listed = claim.body.type === 'deleted' ? manifest.deletes : manifest.others
+      if (listed.includes(item)) return { id, user: manifest.user, expiresAt, ...claim }
     }
     return undefined
   }
@@ -89,6 +88,32 @@ export class StoredRecords {
     }
     return undefined
   }
+}
+
+/** Reads an item of the list by entry, without its signature. */
+export async function claimOf(
+  list: RecordSource,
+  format: 1 | 2,
+  item: string,
+  read: Siblings
+): Promise<Claim | undefined> {
+  const recordList = recordListOf(list.name, 'entry', format)
+  for (const { bytes } of await valuesOf(list, recordList, item, read)) {
+    const claim = format === 1 ? claimInOne(item, bytes) : await claimIn(list, item, bytes)
+    if (claim !== undefined) return claim
+  }
+  return undefined
+}
+
+async function claimIn(
+  list: RecordSource,
+  item: string,
+  bytes: Uint8Array
+): Promise<Required<Claim> | undefined> {
+  const { manifest, further, part } = firstPartOf(bytes)
+  const encoded = further === 0 ? part : await withFurtherParts(list, item, part, further)
+  const body = fitsId(idInItem(item), encoded) ? decodeBody(encoded) : undefined
+  return body && item.startsWith(prefixOf(body.entry)) ? { body, manifest } : undefined
 }
 
 /** The values of an item that can be decrypted. */

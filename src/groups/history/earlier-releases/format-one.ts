@@ -6,9 +6,24 @@ import { concatBytes, fromHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { textOf, utf8 } from '../../../store/support/text.ts'
 import type { GroupSigning } from '../../people/cards/signing.ts'
 import { signatureDigits } from '../manifest.ts'
-import { decodeBody, digestOf, fitsId, timeOf, type RecordPlace, type Verified } from '../record.ts'
+import {
+  decodeBody,
+  digestOf,
+  fitsId,
+  idDigits,
+  timeOf,
+  type RecordPlace,
+  type Verified
+} from '../record.ts'
 
 export const entryPrefixOne = (entry: string): string => digestOf(utf8(entry))
+
+/** Reads an item of the list by entry, without its signature. */
+export function claimInOne(item: string, bytes: Uint8Array): Pick<Verified, 'body'> | undefined {
+  const body = decodeBody(bytes.subarray(signatureDigits))
+  const fits = body && item.startsWith(entryPrefixOne(body.entry))
+  return fits && fitsId(item.slice(-idDigits), bytes) ? { body } : undefined
+}
 
 /** Resolves to `undefined` for a record that is malformed or forged. */
 export async function verifyRecordOne(
