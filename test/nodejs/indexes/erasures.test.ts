@@ -1,9 +1,13 @@
 /** The stored indexes of a member with a folder, when a friend erases the past of an entry. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { indexOf, searchOf } from '../../../src/entry/indexes.ts'
 import { text, type Peer } from '../../../src/entry/nodejs.ts'
+import { nodejsPlatform } from '../../../src/platforms/nodejs/platform.ts'
+import { PublicPeer } from '../../../src/store/peer/peer.ts'
+import { loadReunion } from '../../../src/store/peer/collections/reunion.ts'
+import { startPeer as startOn } from '../../../src/store/peer/service/start.ts'
 import { recordListOf } from '../../../src/store/support/history-lists.ts'
 import { addressOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
 import { until } from '../../setup/until.ts'
@@ -97,4 +101,49 @@ test('a delete, the expiry of a record, and an erasure that is known cost no ind
   const decode = vi.fn<typeof notes.decode>(notes.decode)
   expect(await indexOf({ ...notes, decode }, byText).count()).toBe(100)
   expect(decode.mock.calls.length).toBeLessThan(10)
+})
+
+/** Ben's next visit, in which the test decides when a deletion of his indexes ends. */
+async function visitClearingBy(
+  clearIndexes: (location: string) => Promise<void>,
+  storage: string,
+  ada: Peer
+): Promise<Peer> {
+  const options = { ...member, cluster: 'test', weight: 4, storage, join: [addressOf(ada)] }
+  const peer = new PublicPeer(
+    await startOn({ ...nodejsPlatform(), clearIndexes }, options),
+    loadReunion
+  )
+  onTestFinished(() => peer.stop({ discard: true }))
+  return peer
+}
+
+test('an erasure that arrives while the indexes are deleted has them deleted again', async () => {
+  const { ada, ben, storage, hasErasure } = await friends()
+  const otherKey = [recordKey[0], 'a record of the milk'] as const
+  await ada.put(otherKey, undefined, 'added oat')
+  await ben.stop()
+  const deletion = Promise.withResolvers<void>()
+  const clearIndexes = vi.fn<() => Promise<void>>(() => deletion.promise)
+  const later = await visitClearingBy(clearIndexes, storage, ada)
+  await erase(ada)
+  await until(() => hasErasure(later))
+  await until(async () => (await later.get(otherKey)).values.length === 1)
+  await later.delete(otherKey, (await later.get(otherKey)).context)
+  expect(clearIndexes).toHaveBeenCalledTimes(1)
+  deletion.resolve()
+  await until(() => clearIndexes.mock.calls.length === 2)
+})
+
+test('a start deletes the indexes that the last run still owed to an erasure', async () => {
+  const { ada, ben, storage, visit, hasErasure } = await friends()
+  expect(await searchOf(notesOf(ben), note => note).count('sword')).toBe(1)
+  await ben.stop()
+  const cutOff = await visitClearingBy(() => new Promise(() => undefined), storage, ada)
+  await erase(ada)
+  await until(() => hasErasure(cutOff))
+  await cutOff.stop()
+  expect(isOnDisk(storage, 'swordfish')).toBe(true)
+  await (await visit()).stop()
+  expect(isOnDisk(storage, 'swordfish')).toBe(false)
 })

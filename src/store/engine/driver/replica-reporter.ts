@@ -4,7 +4,6 @@
  */
 import type { MoveProgress } from '../../../dynamo/protocol/machine/move-progress.ts'
 import { watchNamesOf } from '../../../dynamo/protocol/requests/watched.ts'
-import { clearingIndexes } from './erasures.ts'
 import { keyWarning } from './key-warning.ts'
 import type { Expiry } from './expiry.ts'
 import type { SpaceReclaimer } from '../disk/space-reclaimer.ts'
@@ -28,11 +27,10 @@ const hintsRefused =
   'Its disk may be full, or it may have reached keysMax.'
 
 export function replicaReporter(
-  run: Pick<Run, 'events' | 'metrics' | 'options' | 'platform' | 'protocol' | 'storage'>,
+  run: Pick<Run, 'events' | 'metrics' | 'options' | 'protocol'>,
   { watchers, reclaimer, expiry, copies }: Audience
 ): (event: ReplicaEvent) => void {
   const { events, metrics, options, protocol } = run
-  const clearIndexesIfErased = clearingIndexes(run)
   const keyChanged = (key: Uint8Array): void => {
     if (watchers.size > 0) for (const name of watchNamesOf(key)) notifyWatchers(watchers, name)
     if (events.hears('key:changed')) events.emit('key:changed', { key: key.slice() })
@@ -49,7 +47,6 @@ export function replicaReporter(
       case 'key-changed':
         copies.replicaStored(event)
         expiry.stored(event.record)
-        clearIndexesIfErased(event)
         checkKeys()
         return keyChanged(event.key)
       case 'key-dropped':

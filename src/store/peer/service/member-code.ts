@@ -12,6 +12,7 @@ import { importBackup } from '../../sync/device/import.ts'
 import type { StartMailboxes } from '../../mailbox/member/mailboxes.ts'
 import { memberRole } from '../../engine/driver/forwarding/member-role.ts'
 import type { Platform } from '../../engine/runtime/platform.ts'
+import { clearingIndexes } from '../../engine/driver/erasures.ts'
 import { helloSeal } from '../../engine/driver/hello-seal.ts'
 import { derivedRowsOf } from '../../engine/disk/derived-rows.ts'
 import { ReplicaUpkeep } from './replica-upkeep.ts'
@@ -40,6 +41,7 @@ const code = {
   replicaBackup,
   mintingIdOf,
   withReserve,
+  clearingIndexes,
   ReplicaUpkeep,
   derivedRowsOf,
   helloSeal,

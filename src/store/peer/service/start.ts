@@ -400,10 +400,11 @@ async function startOn(
   const broken = Promise.withResolvers<StoreError>()
   void tickets?.userChanged.then(broken.resolve)
   const duplicated = Promise.withResolvers<void>()
+  // A write through this storage evicts cached copies if the disk is full.
+  const evicting = cache.freeingSpace()
   const driver = new Driver({
     peer: ringPeer,
-    // A write through this storage evicts cached copies if the disk is full.
-    storage: cache.freeingSpace(),
+    storage: memberCode?.clearingIndexes(evicting, { platform, options }) ?? evicting,
     network,
     clock: platform.clock,
     metrics,
