@@ -71,9 +71,9 @@ export async function readScanChunk(
   const isInRange = (text: string): boolean =>
     text >= start && (span.end === undefined || text < span.end)
   const loggedInRange: PackedRow[] = []
-  inMemory.logged.forEach((row, text) => {
-    if (isInRange(text)) loggedInRange.push([text, row])
-  })
+  const { logged } = inMemory
+  for (const text of logged.keysAround?.(start, span.end) ?? logged.keys())
+    if (isInRange(text)) loggedInRange.push([text, logged.get(text)])
   const mayHaveLarge = !inMemory.largeKeys || [...inMemory.largeKeys].some(isInRange)
   const [pages, large] = await readStores(connection, inMemory, span, mayHaveLarge)
 

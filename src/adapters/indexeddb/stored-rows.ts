@@ -19,9 +19,11 @@ import { isUnreadable } from './indexeddb-error.ts'
 import type { PageCache } from './page-cache.ts'
 import { unpack, type PackedRow } from './packed-rows.ts'
 import { reading, resultOf } from './requests.ts'
+import type { SearchableLog } from './searchable-log.ts'
 
 /** The latest row of each key in the log, by its text. `undefined` stands for a deleted row. */
-export type LoggedRows = ReadonlyMap<string, Uint8Array | undefined>
+export type LoggedRows = ReadonlyMap<string, Uint8Array | undefined> &
+  Partial<Pick<SearchableLog, 'keysAround'>>
 
 /** What a reader has in memory. */
 export interface InMemory {

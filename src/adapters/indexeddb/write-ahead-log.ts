@@ -21,6 +21,7 @@ import type { PageCache } from './page-cache.ts'
 import { unpack, type Packed, type PackedRow } from './packed-rows.ts'
 import { pack, packedBytes, split } from './row-packing.ts'
 import { reading, resultOf } from './requests.ts'
+import { SearchableLog } from './searchable-log.ts'
 import { binaryKey, rowsOfPage, textOf } from './stored-rows.ts'
 
 /**
@@ -68,7 +69,7 @@ interface Checkpoint {
 /** The log's state in memory, and its checkpoints. Each call must end before the next begins. */
 export class WriteAheadLog {
   /** The changes that may not be in the pages yet, by key. `undefined` is a deletion. */
-  readonly rows: Map<string, Uint8Array | undefined> = new Map()
+  readonly rows: SearchableLog = new SearchableLog()
   readonly cache: PageCache
   /** The number of the newest entry of the log. */
   #lastEntry = 0
