@@ -6,13 +6,25 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { Batch } from '../../store/api/batch.ts'
 import { recordListOf } from '../../store/support/history-lists.ts'
 import { entryPrefixOne } from './earlier-releases/format-one.ts'
-import { inGroups, type Reader } from './reader.ts'
-import { prefixOf, timePrefixOf } from './record.ts'
+import { endOf, inGroups, type Reader } from './reader.ts'
+import { idDigits, prefixOf, timePrefixOf } from './record.ts'
 import type { RecordSource } from './recorded-list.ts'
-import { claimsOf, itemsIn, pageMax, type ItemRange, type StoredItem } from './stored-items.ts'
+import { claimsOf, itemsIn, type StoredItem } from './stored-items.ts'
 
+/** The store takes a batch in within one task, which must stay short. */
+const batchMax = { items: 32, bytes: 2 ** 20 } as const
 /** An erasure follows an entry back through this many moves. */
 const movesMax = 256
+
+/** Where an entry has been. */
+interface Place {
+  readonly list: RecordSource
+  readonly entry: string
+  readonly leftMs: number
+  readonly records: Pick<StoredItem, 'key' | 'context'>[]
+  /** The records from this id on are those of another entry. */
+  until?: string
+}
 
 /** Collects writes, and makes them in batches of bounded size. */
 class Writes {
@@ -26,7 +38,8 @@ class Writes {
 
   async add(write: (batch: Batch) => void, bytes = 0): Promise<void> {
     this.#bytes += bytes
-    if (this.#writes.push(write) >= pageMax.items || this.#bytes > pageMax.bytes) await this.flush()
+    if (this.#writes.push(write) >= batchMax.items || this.#bytes > batchMax.bytes)
+      await this.flush()
   }
 
   async flush(): Promise<void> {
@@ -43,7 +56,7 @@ export async function endRecordsBy(
   expiresAt: number
 ): Promise<void> {
   const writes = new Writes(list)
-  for await (const { key, siblings, context } of itemsOf(list, entry, { mayBePartial: true })) {
+  for await (const { key, siblings, context } of itemsOf(list, entry)) {
     const { value } = siblings.find(each => (each.expiresAt ?? Infinity) > expiresAt) ?? {}
     if (value !== undefined)
       await writes.add(batch => batch.put(key, context, value, { expiresAt }), value.length)
@@ -57,6 +70,8 @@ export class Erasure {
   readonly #writes: Writes
   /** The manifests of the erased records, each with its list. */
   readonly #manifests = new Map<string, RecordSource>()
+  /** The items of those records, which need no read to be known as erased. */
+  readonly #erased = new Set<string>()
   /** The first entry with a record that could not be read. */
   #damaged: string | undefined
 
@@ -70,11 +85,10 @@ export class Erasure {
    * since only a later record leads to it. So an erasure that was cut off can be repeated.
    */
   async erase(list: RecordSource, entry: string): Promise<void> {
-    const places: { list: RecordSource; entry: string; leftMs: number; until?: string }[] = [
-      { list, entry, leftMs: Infinity }
-    ]
+    const places: Place[] = [{ list, entry, leftMs: Infinity, records: [] }]
     for (const place of places) {
-      for await (const { claim } of claimsOf(place.list, place.entry)) {
+      for await (const { item, claim } of claimsOf(place.list, place.entry)) {
+        place.records.push({ key: item.key, context: item.context })
         if (claim === undefined) {
           this.#damaged ??= entry
           continue
@@ -86,12 +100,25 @@ export class Erasure {
         if (at > place.leftMs && (type === 'added' || from))
           place.until = timePrefixOf(place.leftMs + 1)
         else if (at < place.leftMs && from !== undefined && places.length < movesMax)
-          places.push({ list: list.sourceOf(from.list), entry: from.id, leftMs: at })
+          places.push({ list: list.sourceOf(from.list), entry: from.id, leftMs: at, records: [] })
       }
     }
-    for (const place of places.toReversed())
-      for await (const item of itemsOf(place.list, place.entry, { until: place.until }))
-        await this.#delete(item)
+    for (const place of places.toReversed()) await this.#eraseAt(place)
+  }
+
+  async #eraseAt({ list, entry, records, until = endOf('') }: Place): Promise<void> {
+    const prefix = prefixOf(entry)
+    for await (const part of itemsIn(list, recordListOf(list.name, 'part'), { prefix }))
+      if (part.key[1] < prefix + until) await this.#delete(part)
+    for (const record of records) {
+      const [recordList, item] = record.key
+      const id = item.slice(-idDigits)
+      if (id >= until) continue
+      if (recordList === recordListOf(list.name, 'entry', 1))
+        for await (const copy of copiesOfFormatOne(list, id)) await this.#delete(copy)
+      await this.#delete(record)
+      this.#erased.add(item)
+    }
   }
 
   /**
@@ -102,14 +129,15 @@ export class Erasure {
     await this.#writes.flush()
     for (const [id, list] of this.#manifests) {
       const manifest = await this.#reader.stored.manifest(list, id)
-      if (manifest === undefined || !(await areErased(list, manifest.deletes))) continue
-      const orders = (await areErased(list, manifest.others)) ? ['bin', 'time'] : ['bin']
+      if (manifest === undefined || !(await this.#areErased(list, manifest.deletes))) continue
+      const orders = (await this.#areErased(list, manifest.others)) ? ['bin', 'time'] : ['bin']
       for (const order of orders as readonly ('bin' | 'time')[]) {
         const copy = await storedItem(list, recordListOf(list.name, order), id)
         if (copy !== undefined) await this.#delete(copy)
       }
     }
     this.#manifests.clear()
+    this.#erased.clear()
     await this.#writes.flush()
   }
 
@@ -123,7 +151,13 @@ export class Erasure {
     )
   }
 
-  #delete({ key, context }: StoredItem): Promise<void> {
+  async #areErased(list: RecordSource, items: readonly string[]): Promise<boolean> {
+    for await (const group of inGroups(items.filter(item => !this.#erased.has(item))))
+      if ((await Promise.all(group.map(item => isErased(list, item)))).includes(false)) return false
+    return true
+  }
+
+  #delete({ key, context }: Pick<StoredItem, 'key' | 'context'>): Promise<void> {
     return this.#writes.add(batch => batch.delete(key, context))
   }
 }
@@ -131,12 +165,6 @@ export class Erasure {
 export async function isErased(list: RecordSource, item: string): Promise<boolean> {
   const { siblings = [] } = (await list.get(recordListOf(list.name, 'entry'), item)) ?? {}
   return siblings.length > 0 && !siblings.some(({ value }) => value)
-}
-
-async function areErased(list: RecordSource, items: readonly string[]): Promise<boolean> {
-  for await (const group of inGroups(items))
-    if ((await Promise.all(group.map(item => isErased(list, item)))).includes(false)) return false
-  return true
 }
 
 async function storedItem(
@@ -150,19 +178,13 @@ async function storedItem(
 }
 
 /** Yields all that is stored of an entry's records. */
-async function* itemsOf(
-  list: RecordSource,
-  entry: string,
-  range: Omit<ItemRange, 'prefix'>
-): AsyncGenerator<StoredItem> {
+async function* itemsOf(list: RecordSource, entry: string): AsyncGenerator<StoredItem> {
+  const itemsBy = (recordList: string, prefix: string): AsyncGenerator<StoredItem> =>
+    itemsIn(list, recordList, { prefix, mayBePartial: true })
   for (const order of ['part', 'entry'] as const)
-    yield* itemsIn(list, recordListOf(list.name, order), { ...range, prefix: prefixOf(entry) })
-  const prefix = entryPrefixOne(entry)
-  for await (const item of itemsIn(list, recordListOf(list.name, 'entry', 1), {
-    ...range,
-    prefix
-  })) {
-    yield* copiesOfFormatOne(list, item.key[1].slice(prefix.length))
+    yield* itemsBy(recordListOf(list.name, order), prefixOf(entry))
+  for await (const item of itemsBy(recordListOf(list.name, 'entry', 1), entryPrefixOne(entry))) {
+    yield* copiesOfFormatOne(list, item.key[1].slice(-idDigits))
     yield item
   }
 }

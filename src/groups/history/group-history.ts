@@ -49,6 +49,8 @@ interface PeerHistory {
 /** A forgotten recorder loses nothing, since its events are on the disk. */
 const recordersMax = 1024
 const binPageMax = 1000
+/** Reads that are answered from memory all run in one task. */
+const erasuresAtOnceMax = 6
 const yearMs = 365 * 86_400_000
 const keepMsMax = 100 * yearMs
 const unknownLines = { lines: [], isKnown: false, error: undefined }
@@ -255,7 +257,7 @@ export class GroupHistory implements GroupHistoryCalls {
       source: RecordSource,
       entries: Iterable<string> | AsyncIterable<string>
     ): Promise<void> => {
-      for await (const group of inGroups(entries)) {
+      for await (const group of inGroups(entries, erasuresAtOnceMax)) {
         await slice.pauseIfOver()
         await Promise.all(group.map(entry => erasure.erase(source, entry)))
       }

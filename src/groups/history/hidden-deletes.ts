@@ -42,7 +42,10 @@ export async function* hiddenDeletes(
   for await (const { item, claim } of claimsOf(list)) {
     await slice.pauseIfOver()
     const { entry, type = 'deleted' } = claim?.body ?? {}
-    const past = note(item, type === 'deleted' ? type : type === 'edited' ? undefined : 'ended')
+    const past = note(
+      item.key[1],
+      type === 'deleted' ? type : type === 'edited' ? undefined : 'ended'
+    )
     if (entry !== undefined) past.entry = entry
   }
   for (const { entry, deleted, ended } of pasts.values())

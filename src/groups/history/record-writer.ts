@@ -71,7 +71,7 @@ export class RecordWriter {
       if (isDue && !(await commit())) return false
       if (each.shortensLife) await endRecordsBy(list, entry, entryEndMs)
       eventIds.push(...each.eventIds)
-      const record = change && (await this.#encode(list, each, change, long))
+      const record = change && (await this.#encode(list, each, change, long, slice))
       if (record !== undefined && record.expiresAt > list.nowMs) records.push(record)
     }
     return commit()
@@ -81,7 +81,8 @@ export class RecordWriter {
     list: RecordedList,
     { entry, sequence, entryEndMs, endsDeletes }: Unrecorded,
     change: Change,
-    long: readonly string[]
+    long: readonly string[],
+    slice: TimeSlice
   ): Promise<EncodedRecord> {
     const endAfter = (lifeMs: number): number => Math.min(change.at + lifeMs, entryEndMs)
     const leastMs = endAfter(list.keepMs)
@@ -93,6 +94,8 @@ export class RecordWriter {
     const ends = endsDeletes ? await unendedDeletes(this.#reader, list, entry) : []
     const salt = this.#dependencies.environment.randomBytes(saltBytes)
     const encoded = encodeBody(ends.length === 0 ? body : { ...body, ends }, salt)
+    // The hash of a large record fills a task by itself.
+    await slice.pauseAfterRow(encoded.length)
     // A restore sorts after its delete, also if Ada's clock is behind that of Ben, who has deleted.
     const atMs = Math.max(change.at, ...ends.map(id => timeOf(id) + 1))
     const item = prefixOf(entry) + idOf(atMs, sequence, encoded)

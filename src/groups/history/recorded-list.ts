@@ -46,7 +46,15 @@ const busyDiskMs = 60_000
 /** What a reader needs of a list, to fetch and decrypt its records. */
 export type RecordSource = Pick<
   RecordedList,
-  'peer' | 'name' | 'keepMs' | 'nowMs' | 'openRecord' | 'get' | 'range' | 'sourceOf'
+  | 'peer'
+  | 'name'
+  | 'keepMs'
+  | 'nowMs'
+  | 'openRecord'
+  | 'get'
+  | 'range'
+  | 'sourceOf'
+  | 'newTimeSlice'
 >
 
 export class RecordedList {
@@ -105,8 +113,8 @@ export class RecordedList {
 
   /** Another list, such as one that an entry has come from. Its records are opened by these keys. */
   readonly sourceOf = (name: string): RecordSource => {
-    const { peer, keepMs, nowMs, openRecord, get, range, sourceOf } = this
-    return { peer, name, keepMs, nowMs, openRecord, get, range, sourceOf }
+    const { peer, keepMs, nowMs, openRecord, get, range, sourceOf, newTimeSlice } = this
+    return { peer, name, keepMs, nowMs, openRecord, get, range, sourceOf, newTimeSlice }
   }
 
   /** Resolves to `undefined` if no key can have this name, or a newcomer does not know it yet. */
@@ -146,9 +154,7 @@ export class RecordedList {
     return sourceOf(this.name)
   }
 
-  newTimeSlice(): TimeSlice {
-    return new TimeSlice(this.#internals.engineLink.clock)
-  }
+  readonly newTimeSlice = (): TimeSlice => new TimeSlice(this.#internals.engineLink.clock)
 
   async readEvents(after: string | undefined): Promise<EventPage> {
     const page = await this.#internals.engineLink.call('readEvents', {}, utf8(this.name), after)

@@ -12,7 +12,7 @@ import { prefixOf } from './record.ts'
 import type { RecordSource } from './recorded-list.ts'
 import { claimOf, type Claim } from './stored-records.ts'
 
-export const pageMax = { items: 100, bytes: 2 ** 20 } as const
+const pageMax = { items: 100, bytes: 2 ** 20 } as const
 
 export interface StoredItem extends Pick<GetResult, 'siblings' | 'context'> {
   readonly key: readonly [list: string, item: string]
@@ -20,18 +20,16 @@ export interface StoredItem extends Pick<GetResult, 'siblings' | 'context'> {
 
 export interface ItemRange {
   readonly prefix?: string
-  /** What follows the prefix is below this. */
-  readonly until?: string | undefined
   readonly mayBePartial?: boolean
 }
 
 export async function* itemsIn(
   list: RecordSource,
   recordList: string,
-  { prefix = '', until = endOf(''), mayBePartial = false }: ItemRange = {}
+  { prefix = '', mayBePartial = false }: ItemRange = {}
 ): AsyncGenerator<StoredItem> {
   for (let from: string | Uint8Array | undefined = prefix || '0'; from !== undefined;) {
-    const bounds = { from, to: prefix + until, limit: pageMax.items, bytesMax: pageMax.bytes }
+    const bounds = { from, to: endOf(prefix), limit: pageMax.items, bytesMax: pageMax.bytes }
     const page: RangeResult = await list.range(recordList, bounds)
     if (!mayBePartial && !page.isWhole) throw notWhole()
     for (const { itemText = '', siblings, context } of page.entries)
@@ -44,12 +42,12 @@ export async function* itemsIn(
 export async function* claimsOf(
   list: RecordSource,
   entry?: string
-): AsyncGenerator<{ readonly item: string; readonly claim: Claim | undefined }> {
+): AsyncGenerator<{ readonly item: StoredItem; readonly claim: Claim | undefined }> {
   for (const format of [1, 2] as const) {
     const prefix = entry === undefined ? '' : (format === 1 ? entryPrefixOne : prefixOf)(entry)
     const recordList = recordListOf(list.name, 'entry', format)
-    for await (const { key, siblings } of itemsIn(list, recordList, { prefix }))
-      yield { item: key[1], claim: await claimOf(list, format, key[1], siblings) }
+    for await (const item of itemsIn(list, recordList, { prefix }))
+      yield { item, claim: await claimOf(list, format, item.key[1], item.siblings) }
   }
 }
 

@@ -112,7 +112,11 @@ async function claimIn(
 ): Promise<Required<Claim> | undefined> {
   const { manifest, further, part } = firstPartOf(bytes)
   const encoded = further === 0 ? part : await withFurtherParts(list, item, part, further)
-  const body = fitsId(idInItem(item), encoded) ? decodeBody(encoded) : undefined
+  // The hash of a large record fills a task by itself.
+  const slice = further === 0 ? undefined : list.newTimeSlice()
+  if (!fitsId(idInItem(item), encoded)) return undefined
+  await slice?.pauseIfOver()
+  const body = decodeBody(encoded)
   return body && item.startsWith(prefixOf(body.entry)) ? { body, manifest } : undefined
 }
 

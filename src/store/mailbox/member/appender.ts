@@ -16,6 +16,7 @@
  * that a full mailbox can still be compacted.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
+import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import { bodyBytesMax, nonceBytes, sealSegment, type Body, type Summary } from '../format/body.ts'
 import type { Entry } from '../format/entry.ts'
 import { historyBitsOf } from '../format/history-segments.ts'
@@ -219,12 +220,15 @@ export class Appender {
       usesReserve
     }
     const historyBits = historyBitsOf(kept.map(known.isHistory))
+    const slice = new TimeSlice(run.clock)
     const segment = await sealSegment(
       cipher,
       header,
       { ...body, historyBits },
       run.random.bytes(nonceBytes)
     )
+    // The signature and the name each hash the whole segment.
+    await slice.pauseAfterRow(segment.length)
     const name = segmentName(header.number, segment)
     return { segment, name, listing: [...kept, name] }
   }
