@@ -400,11 +400,10 @@ async function startOn(
   const broken = Promise.withResolvers<StoreError>()
   void tickets?.userChanged.then(broken.resolve)
   const duplicated = Promise.withResolvers<void>()
-  // A write through this storage evicts cached copies if the disk is full.
-  const evicting = cache.freeingSpace()
   const driver = new Driver({
     peer: ringPeer,
-    storage: memberCode?.clearingIndexes(evicting, { platform, options }) ?? evicting,
+    // A write through this storage evicts cached copies if the disk is full.
+    storage: replicaStorageOf(cache.freeingSpace(), memberCode, { platform, options }),
     network,
     clock: platform.clock,
     metrics,
@@ -654,4 +653,12 @@ function emptinessOf(
 ): Started['startedEmpty'] {
   if (!isNew) return undefined
   return remembered === undefined ? 'new' : 'emptied'
+}
+
+function replicaStorageOf(
+  storage: Storage,
+  memberCode: MemberCode | undefined,
+  run: Pick<Run, 'platform' | 'options'>
+): Storage {
+  return memberCode?.clearingIndexes(storage, run) ?? storage
 }
