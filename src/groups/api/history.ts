@@ -152,12 +152,11 @@ export interface SignedHistory<Value> {
    * its place in the bin. The entry itself stays as it is. There is no undo.
    *
    * It works offline and in a full mailbox. It does not reach the records of a friend that this
-   * device has not received, or a backup. It fails with `ERR_NOT_KNOWN_YET` before the first sync.
-   * After it has erased an unreadable record, which may have told of a move, it fails with
-   * `ERR_RECORD_CORRUPT`.
+   * device has not received, or a backup. It fails with `ERR_NOT_KNOWN_YET` before the first sync,
+   * and with `ERR_RECORD_CORRUPT` after erasing an unreadable record.
    *
-   * An index or a search may have the entry's words. So each device that learns of an erasure
-   * deletes all stored indexes of the group, and builds each anew when it next needs it.
+   * Each device that learns of an erasure deletes all stored indexes of the group, and builds each
+   * anew when it next needs it.
    *
    * @example await groups.history.keep(items).history.erase('milk')
    */
