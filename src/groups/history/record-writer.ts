@@ -21,6 +21,8 @@ import { Chains, longFieldsOf } from './splices.ts'
 /** Reading the person's key costs as much as a write, so edits in quick succession share one read. */
 const signerReuseMs = 1000
 const saltBytes = 16
+/** What an item costs the replica beside its value, as a time slice counts it. */
+const itemBytes = 1024
 /**
  * A chain of splices expires as one, and each link must last for `keepMs`. So its first record lasts
  * longer by this share of that time, during which further links can join it.
@@ -55,10 +57,14 @@ export class RecordWriter {
   async write(list: RecordedList, all: readonly Unrecorded[]): Promise<boolean> {
     const eventIds: string[] = []
     const records: EncodedRecord[] = []
-    const commit = async (): Promise<boolean> =>
-      eventIds.length === 0 ||
-      list.settleEvents(eventIds.splice(0), await this.#itemsOf(list, records.splice(0)))
     const slice = list.newTimeSlice()
+    const commit = async (): Promise<boolean> => {
+      if (eventIds.length === 0) return true
+      const items = await this.#itemsOf(list, records.splice(0))
+      // The replica takes all these items in one step, which should begin a task.
+      await slice.pauseAfterRow(items.reduce((sum, { value }) => sum + value.length + itemBytes, 0))
+      return list.settleEvents(eventIds.splice(0), items)
+    }
     for (const each of await inKeyOrder(all, slice)) {
       await slice.pauseIfOver()
       const { entry, change, entryEndMs } = each

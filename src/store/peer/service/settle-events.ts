@@ -14,6 +14,7 @@ import { intactRows } from '../../engine/disk/intact-rows.ts'
 import { mustBeWritable, type Run } from '../../engine/driver/run.ts'
 import { checkRequestOptions } from '../../engine/input/options.ts'
 import { KeyedMutex } from '../../support/mutex.ts'
+import { pause } from '../../support/pause.ts'
 import { textOf, utf8 } from '../../support/text.ts'
 import { atMost } from '../../support/wait.ts'
 import { eventRow, eventsPrefix } from '../../sync/outbox/change-events.ts'
@@ -59,8 +60,11 @@ export async function readEvents(
   after: string | undefined
 ): Promise<EventPage> {
   const { storage, clock, options, protocol } = peer.run
+  const { entries } = peer.outbox.entries.at.waiting
+  // The call that follows a large batch must not prolong the task that answers that batch.
+  if (entries.size > pageMax.events) await pause(clock, 0)
   // A write that is saved in the outbox gets its event a moment later, from the replica.
-  const tagged = [...peer.outbox.entries.at.waiting.entries.values()].filter(
+  const tagged = [...entries.values()].filter(
     ({ eventTag, key }) => eventTag !== undefined && equalBytes(partsOf(key)?.[0] ?? key, list)
   )
   if (tagged.length > 0) await atMost(clock, options.timeoutMs, peer.outbox.untilSettled(tagged))

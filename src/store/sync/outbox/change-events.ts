@@ -8,6 +8,8 @@
  * stays until a page has made a signed record of it (`../../peer/service/settle-events.ts`).
  */
 import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { Writer } from '../../../dynamo/core/bytes/codec.ts'
+import { pooledCopy } from '../../../dynamo/core/bytes/pooled-bytes.ts'
 import { frameBytesMax } from '../../../dynamo/core/limits.ts'
 import { listPrefix, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
@@ -18,10 +20,12 @@ import { metaKey } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import {
   bool,
   bytes,
+  codecOf,
   needed,
   nested,
   rowCodec,
-  text
+  text,
+  type ValuesOf
 } from '../../../dynamo/protocol/wire/fields.ts'
 import { utf8 } from '../../support/text.ts'
 import type { Provenance } from './entry.ts'
@@ -35,10 +39,18 @@ const fields = {
   after: needed(nested(4, 'Record', writeRecord, readRecord)),
   isDelete: bool(5)
 }
-export const eventRow: ReturnType<typeof rowCodec<typeof fields>> = rowCodec(
-  'a change event',
-  fields
-)
+const what = 'a change event'
+export const eventRow: ReturnType<typeof rowCodec<typeof fields>> = rowCodec(what, fields)
+const eventCodec = codecOf(what, fields)
+const scratchBytes = 4096
+const scratch = new Writer(scratchBytes)
+
+/** A writer for each event would grow several times, which costs more than the encoding. */
+function encodeEvent(event: ValuesOf<typeof fields>): Uint8Array {
+  scratch.reset()
+  eventCodec.write(scratch, event)
+  return scratch.capacity > scratchBytes ? scratch.take(scratchBytes) : pooledCopy(scratch.view())
+}
 
 /** The row of an event has this prefix and the event's id. Ids sort in the order of the writes. */
 export function eventsPrefix(list: Uint8Array): Uint8Array {
@@ -59,7 +71,7 @@ export class ChangeEvents {
     this.#lastNumber = hybridTime(wallMs, [this.#lastNumber])
     // The request id keeps two events apart whose numbers are equal since the clock was set back.
     const id = this.#lastNumber.toString(16).padStart(numberDigits, '0') + written.request
-    const value = eventRow.encode({ item, tag, before, after, isDelete: !written.value })
+    const value = encodeEvent({ item, tag, before, after, isDelete: !written.value })
     return [{ type: 'put', key: concatBytes(eventsPrefix(list), utf8(id)), value }]
   }
 }
