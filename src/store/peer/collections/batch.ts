@@ -180,7 +180,7 @@ class CollectedBatch {
   readonly #keySteps: KeySteps[] = []
   readonly #byName = new Map<string, KeySteps>()
   /** The histories of the lists that the batch writes. */
-  readonly #histories = new Map<string, ListHistory>()
+  readonly #histories = new Map<string, Pick<ListHistory, 'record'> & { tag: string }>()
   #steps = 0
   #bytes = 0
   /** The size of the values that were copied while the application's function ran. */
@@ -336,8 +336,11 @@ class CollectedBatch {
     { list, history }: EntryWriting,
     cause?: Parameters<ListHistory['tagOf']>[0]
   ): string | undefined {
-    if (history !== undefined) this.#histories.set(list, history)
-    return history?.tagOf(cause)
+    if (history === undefined) return undefined
+    // The batch's writes are called at one time, so those without a cause share a tag.
+    const known = this.#histories.get(list) ?? { record: history.record, tag: history.tagOf() }
+    this.#histories.set(list, known)
+    return cause === undefined ? known.tag : history.tagOf(cause)
   }
 
   #checkLimits(): void {
