@@ -37,6 +37,7 @@ import {
   withChildren
 } from './dot-store.ts'
 import { editedKey } from './edited-key.ts'
+import { flatReader, flatReaders } from './flat-records.ts'
 import { noteOtherKinds } from './hidden-values.ts'
 import { mustFit } from './must-fit.ts'
 import type { DotNode, Dotted, Edit, DataType, HiddenValue, ValueOf } from '../api/data-types.ts'
@@ -314,20 +315,23 @@ export function record<Fields extends Readonly<Record<string, DataType<unknown>>
   /** A read fills a copy of this object. Assigning would not create a field named `__proto__`. */
   const template = Object.fromEntries<unknown>(types)
   const expected = `an object with only the fields ${Object.keys(fields).join(', ')}`
+  const read = (node: DotNode, hidden?: HiddenValue[]) => {
+    noteOtherKinds(node, '.', hidden)
+    const value = { ...template }
+    for (const [stored, [name, type]] of byChildName)
+      value[name] = readPart(name, type, childOf(node, stored), hidden)
+    return value as { [Name in keyof Fields]: ValueOf<Fields[Name]> }
+  }
+  const needsDots = types.some(([, type]) => type.needsDots)
+  if (!needsDots) flatReaders.set(read, flatReader(byChildName, template))
   return {
-    needsDots: types.some(([, type]) => type.needsDots),
+    needsDots,
     typeOf,
     typeAt: name => byChildName.get(name)?.[1],
     fieldAt: name => byChildName.get(name)?.[0],
     shape: JSON.stringify(childNames.toSorted()),
     fallbackOf: name => typeOf(name)?.read(emptyNode),
-    read: (node, hidden) => {
-      noteOtherKinds(node, '.', hidden)
-      const value = { ...template }
-      for (const [stored, [name, type]] of byChildName)
-        value[name] = readPart(name, type, childOf(node, stored), hidden)
-      return value as { [Name in keyof Fields]: ValueOf<Fields[Name]> }
-    },
+    read,
     write: (node, value, edit) => {
       mustFit(kindOf(value) === 'an object', expected, value, edit)
       const unknown = Object.keys(value).find(name => !Object.hasOwn(fields, name))

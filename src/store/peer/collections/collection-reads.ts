@@ -184,7 +184,7 @@ export function collectionReads<Value>(
       }
       const limit = options?.limit ?? pageEntries
       const page = await peer.range(list, { ...options, limit, firstPage, ...cursor })
-      for (const item of page.entries) read.push(entryOf(item, undefined))
+      for (const item of page.entries) read.push(decodedEntry(formats, item))
       next = page.next
       // `'kept'` means that the page comes from this device's cache.
       if (page.from === 'kept') from = 'kept'
@@ -346,20 +346,28 @@ function entryDecoder<Value>(
   return (item, before) => {
     const known = decoded.get(item)
     if (known !== undefined) return known
-    const id = textOf(item.item)
-    if (id === undefined) return {}
-    const read = formats(id).read(item.siblings)
-    const { value, error } = read
-    let row: Entry<Value> | undefined
-    if (value !== undefined) {
-      const isUnchanged =
-        before !== undefined && hasSameRemarks(before, read) && isSameData(before.value, value)
-      row = isUnchanged ? before : { id, value, ...remarksOf(read) }
-    }
-    const decodedItem = { row, fault: error && { id, error } }
+    const decodedItem = decodedEntry(formats, item, before)
     decoded.set(item, decodedItem)
     return decodedItem
   }
+}
+
+function decodedEntry<Value>(
+  formats: Formats<Value>,
+  item: ViewItem,
+  before?: Entry<Value>
+): Decoded<Entry<Value>, Unreadable> {
+  const id = textOf(item.item)
+  if (id === undefined) return {}
+  const read = formats(id).read(item.siblings)
+  const { value, error } = read
+  let row: Entry<Value> | undefined
+  if (value !== undefined) {
+    const isUnchanged =
+      before !== undefined && hasSameRemarks(before, read) && isSameData(before.value, value)
+    row = isUnchanged ? before : { id, value, ...remarksOf(read) }
+  }
+  return { row, fault: error && { id, error } }
 }
 
 function entriesOf<Value>({

@@ -40,6 +40,7 @@ import {
   type DotStore
 } from '../../crdt/dot-store.ts'
 import { edited, dryRunEdit } from '../../crdt/edit.ts'
+import { flatReaders } from '../../crdt/flat-records.ts'
 import type { EntryCounts } from '../../crdt/known-counts.ts'
 import {
   mergeUpgraded,
@@ -341,6 +342,19 @@ export function dataTypeFormat<Value>(
       }
     )
   }
+  /** A shortcut for the usual entry of a flat record, of which a read has no remark but its schema's. */
+  const readFlat = (siblings: Siblings): Decoded<Value> | undefined => {
+    const [only] = siblings
+    // A read renews what this tab remembers of an entry's unknown fields, and that needs the store.
+    if (siblings.length !== 1 || only?.expiresAt !== undefined || fields?.mayCarry())
+      return undefined
+    const text = only?.value && only.text
+    if (!text?.startsWith(`[${version},`)) return undefined
+    const value = flatReaders.get(of.read)?.(text) as Value | undefined
+    if (value === undefined) return undefined
+    undo?.noteRead(value)
+    return { error: undefined, value, values: [value], ...shownIssues(schema, value) }
+  }
   const hasMemory = (counts ?? fields ?? undo) !== undefined
   return {
     statesChanges: true,
@@ -373,6 +387,7 @@ export function dataTypeFormat<Value>(
     notePut: undo?.notePut,
     noteReset: undo && (() => undo.noteReset()),
     read: siblings =>
+      readFlat(siblings) ??
       readEach(siblings, storeOf, stores => {
         const store = mergeStores(stores)
         if (siblings.length > 1 || store.root.children.has(MOVES_NODE))
