@@ -4,9 +4,31 @@ import { writeContext, writeDot } from './context-codec.ts'
 import { StoreError } from '../errors.ts'
 import { valueBytesMax } from '../limits.ts'
 import { bytesAtHand, type Sibling, type StoredRecord } from './record.ts'
-import { writeSuperseded } from './record-codec.ts'
+import { decodeRecord, writeSuperseded } from './record-codec.ts'
 
 const RECORD_BYTES_MIN = 128
+
+/**
+ * A record that is only passed on, as from the disk to the wire. It is written as the bytes that it
+ * has, and is decoded only if somebody looks into it. It must not be given to the store, because a
+ * copy of it, as for another tab, would lack its members.
+ */
+export class EncodedRecord implements StoredRecord {
+  readonly bytes: Uint8Array
+  #decoded: StoredRecord | undefined
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes
+  }
+
+  get context(): StoredRecord['context'] {
+    return (this.#decoded ??= decodeRecord(this.bytes)).context
+  }
+
+  get siblings(): StoredRecord['siblings'] {
+    return (this.#decoded ??= decodeRecord(this.bytes)).siblings
+  }
+}
 
 /**
  * Writes the fields of a record into the current message.
@@ -14,6 +36,7 @@ const RECORD_BYTES_MIN = 128
  * @throws `ERR_VALUE_TOO_LARGE` for a value beyond `valueBytesMax`, which the decoder would refuse
  */
 export function writeRecord(out: Writer, record: StoredRecord): void {
+  if (record instanceof EncodedRecord) return out.raw(record.bytes)
   const { context, siblings } = record
   out.message(1, nested => writeContext(nested, context))
   for (const sibling of siblings) {
@@ -30,6 +53,7 @@ export function writeRecord(out: Writer, record: StoredRecord): void {
 
 /** About as many bytes as {@link writeRecord} writes. */
 export function recordBytesGuess(record: StoredRecord): number {
+  if (record instanceof EncodedRecord) return record.bytes.length
   return 72 * record.siblings.length + bytesAtHand(record)
 }
 

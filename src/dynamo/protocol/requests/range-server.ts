@@ -5,10 +5,12 @@
  * other requests.
  */
 import { concatBytes } from '../../core/bytes/bytes.ts'
+import { Reader } from '../../core/bytes/codec.ts'
 import { FairShare } from '../../core/fair-share.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rangeBytesMax, rangesAskedMax, rangeScansMax } from '../../core/limits.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
+import { EncodedRecord } from '../../core/versions/record-writing.ts'
 import { bytesAtHand, valueBytes } from '../../core/versions/record.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
@@ -73,10 +75,14 @@ export class RangeServer extends Machine<
     const valueBytesMax = fetch.isDigest
       ? firstReplyBytesMax(replica.partBytesMax, true)
       : rangeBytesMax
+    // Records stay encoded if the whole page fits, since only a decoded one tells its values' size.
+    const pageBytes = rows.reduce((sum, { key, value }) => sum + key.length + value.length, 0)
+    const staysEncoded = to !== routing.self && pageBytes <= replica.partBytesMax
     const entries = rows
-      .map(row => copyOf(row, valueBytesMax))
+      .map(row => copyOf(row, valueBytesMax, staysEncoded))
       .filter(({ key, record }, index) => {
-        bytes += key.length + bytesAtHand(record)
+        bytes +=
+          key.length + (record instanceof EncodedRecord ? record.bytes.length : bytesAtHand(record))
         return index === 0 || bytes <= replica.partBytesMax
       })
     const isTruncated =
@@ -117,13 +123,23 @@ export class RangeServer extends Machine<
 }
 
 /**
- * Decodes a row for a reply. A large item is sent without its values, which the reader then fetches
- * separately, from only one of the owners.
+ * A row as an entry of a reply. A large item is sent without its values, which the reader then
+ * fetches separately, from only one of the owners. Any other record can go to the wire as it is
+ * stored: the storage has verified its checksum, and the reader decodes it strictly.
  */
-function copyOf({ key, value }: ScannedRow, valueBytesMax: number): KeyCopy {
+function copyOf({ key, value }: ScannedRow, valueBytesMax: number, staysEncoded: boolean): KeyCopy {
+  if (staysEncoded && value.length <= valueBytesMax)
+    return { key: keyOfRow(key), record: recordInRow(value) }
   const { record } = decodeRow(value)
   return {
     key: keyOfRow(key),
     record: valueBytes(record) > valueBytesMax ? sizesOnly(record) : record
   }
+}
+
+/** The record is a row's third field, and follows up to two numbers (`decodeRow`). */
+function recordInRow(row: Uint8Array): EncodedRecord {
+  const reader = new Reader(row)
+  while (reader.field() !== 3) reader.uint()
+  return new EncodedRecord(reader.bytes(row.length))
 }
