@@ -24,6 +24,8 @@
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { cursorMarkKey, markedListName } from './cache-row-writing.ts'
+import { markedSpans, spanMarksName } from './cache-rows.ts'
+import type { Span } from './spans.ts'
 
 /** One cached copy. Its record is only on the disk. */
 export interface IndexedCopy {
@@ -49,6 +51,8 @@ interface IndexedList {
   readonly names: Set<string>
   /** The bytes of the items that have a value. */
   bytes: number
+  /** For a list of span marks: their spans, from the first use until the marks change. */
+  spans: readonly Span[] | undefined
 }
 
 const noNames: ReadonlySet<string> = new Set()
@@ -93,6 +97,12 @@ export class CacheIndex {
     return this.#lists.get(listName)?.names ?? noNames
   }
 
+  /** The complete spans of a list. Each new item of a download asks for them. */
+  spans(listName: string): readonly Span[] {
+    const marks = this.#lists.get(spanMarksName(listName))
+    return marks === undefined ? [] : (marks.spans ??= markedSpans(listName, marks.names))
+  }
+
   /** The bytes of a list's cached items that have a value. */
   bytesOf(listName: string): number {
     return this.#lists.get(listName)?.bytes ?? 0
@@ -113,9 +123,11 @@ export class CacheIndex {
     else this.#lru.add(name)
     const listName = listedUnder(copy)
     if (listName === undefined) return
-    const list = this.#lists.get(listName) ?? { names: new Set<string>(), bytes: 0 }
-    this.#lists.set(listName, list)
+    let list = this.#lists.get(listName)
+    if (list === undefined)
+      this.#lists.set(listName, (list = { names: new Set(), bytes: 0, spans: undefined }))
     list.names.add(name)
+    list.spans = undefined
     if (copy.content === 'value') list.bytes += copy.bytes
   }
 
@@ -142,6 +154,7 @@ export class CacheIndex {
     const list = this.#lists.get(listName)
     if (list === undefined) return
     list.names.delete(name)
+    list.spans = undefined
     if (copy.content === 'value') list.bytes -= copy.bytes
     if (list.names.size === 0) this.#lists.delete(listName)
   }

@@ -52,14 +52,7 @@ import {
   markedListName,
   spanMarkKey
 } from './cache-row-writing.ts'
-import {
-  decodeCached,
-  wasDeletedBy,
-  markedSpans,
-  spanMarksName,
-  spanMarksOf,
-  type CacheRow
-} from './cache-rows.ts'
+import { decodeCached, wasDeletedBy, spanMarksOf, type CacheRow } from './cache-rows.ts'
 import { bytesOf, CacheWrites, operationOf } from './cache-writes.ts'
 import { readOfflineLists } from './offline-row.ts'
 import { boundsOf, endedBefore, withComplete } from './span-sets.ts'
@@ -225,7 +218,7 @@ export class CachedCopies {
 
   /** The complete spans of a list. Each is as of a moment of its own. */
   spans(list: Uint8Array): readonly Span[] {
-    return this.#spansOf(toMapKey(list))
+    return this.#index.spans(toMapKey(list))
   }
 
   /** True if one span mark covers the whole list. */
@@ -280,7 +273,7 @@ export class CachedCopies {
     const list = listNameOf(name)
     if (list === undefined || this.#index.get(name)?.content === 'value') return
     const outdate = (): void => {
-      const before = this.#spansOf(list)
+      const before = this.#index.spans(list)
       const spans = endedBefore(before, name, current)
       if (spans !== before) this.#setSpanMarks(fromMapKey(list), spans)
     }
@@ -607,10 +600,6 @@ export class CachedCopies {
       if (!marks.some(other => equalBytes(other, mark))) this.forget(mark)
     const isIntact = this.guard(list)
     for (const mark of marks) if (isIntact()) this.keep(mark, emptyRecord)
-  }
-
-  #spansOf(listName: string): readonly Span[] {
-    return markedSpans(listName, this.#index.items(spanMarksName(listName)))
   }
 
   #spanMarkKeys(list: Uint8Array): readonly Uint8Array[] {

@@ -35,9 +35,11 @@ type ScanState = 'unstarted' | 'partial' | 'full'
 
 export class RangeScan {
   state: ScanState = 'unstarted'
-  remaining: Bounds
   readonly items: RangeReading['items'][number][] = []
   readonly #range: CheckedRange
+  readonly #bounds: Bounds
+  /** The last key that has been read. */
+  #lastKey: Uint8Array | undefined
   #valueBytes = 0
   /** The peers that took part in every answer so far. */
   #replied: readonly string[] | undefined
@@ -47,7 +49,15 @@ export class RangeScan {
   constructor(range: CheckedRange) {
     const { list, from, to } = range
     this.#range = range
-    this.remaining = { from: from && itemKey(list, from), before: to && itemKey(list, to) }
+    this.#bounds = { from: from && itemKey(list, from), before: to && itemKey(list, to) }
+  }
+
+  get remaining(): Bounds {
+    const key = this.#lastKey
+    if (key === undefined) return this.#bounds
+    return this.#range.reverse
+      ? { ...this.#bounds, before: key }
+      : { ...this.#bounds, from: concatBytes(key, zeroByte) }
   }
 
   /**
@@ -56,17 +66,16 @@ export class RangeScan {
    * stale.
    */
   addSource(from: Reading['from'], replied: readonly string[]): void {
-    this.#replied = this.#replied?.filter(peer => replied.includes(peer)) ?? replied
+    if (replied !== this.#replied)
+      this.#replied = this.#replied?.filter(peer => replied.includes(peer)) ?? replied
     if (from === 'kept') this.#from = 'kept'
   }
 
   /** Moves past the next key of the range. */
   advance(key: Uint8Array, { record, from, replied }: Reading): void {
-    const { reverse, limit, bytesMax = Infinity } = this.#range
+    const { limit, bytesMax = Infinity } = this.#range
     this.state = 'partial'
-    this.remaining = reverse
-      ? { ...this.remaining, before: key }
-      : { ...this.remaining, from: concatBytes(key, zeroByte) }
+    this.#lastKey = key
     // The source is recorded for each key, because a large item is fetched by a request of its own.
     // The peers that answer that request may differ from those that answered for the rest of the
     // page.
