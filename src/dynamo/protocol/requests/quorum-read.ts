@@ -170,6 +170,11 @@ export abstract class QuorumRead<
     this.dependencies.reads.again(this.#call)
   }
 
+  /** Begins the read with these owners alone, in place of `start`. `reachable` asks another. */
+  protected startWith(owners: readonly PeerId[]): void {
+    for (const owner of owners) this.#ask(owner)
+  }
+
   protected abstract request(id: number, peer: PeerId): Message
   protected abstract addReply(from: PeerId, reply: Answer): void
   /** True when the peer's reply is worth something even if the peer is no owner. */

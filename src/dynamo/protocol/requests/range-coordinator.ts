@@ -6,6 +6,10 @@
  * gateway is an owner, only the gateway sends values, and the other owners send *digests*: their
  * records with only the sizes of the values. So a page crosses a phone's link once.
  *
+ * A range read repairs nothing, so a reply after the quorum is wasted. A later page of a long list
+ * therefore asks only the owners that were the *quickest* with the page before. It asks the others
+ * too as soon as one of those is late, refuses, or gives a reply that does not count.
+ *
  * The base class `QuorumRead` asks the owners and counts their replies. This class builds the
  * requests, and merges the replies into one page.
  */
@@ -24,6 +28,8 @@ export interface RangeCall
   readonly items?: readonly Uint8Array[]
   /** False if every owner is to send its values, because the gateway has turned out to lack many. */
   readonly takesDigests: boolean
+  /** The peers that made the quorum of the page before, and how long they alone are waited for. */
+  readonly quickest?: { readonly peers: readonly PeerId[]; readonly waitMs: number } | undefined
 }
 
 export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-range'>> {
@@ -32,6 +38,19 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
   /** The gateway, if it alone sends values. It is `undefined` if every owner does. */
   readonly #valuesFrom = this.asked.takesDigests ? this.#owningGateway() : undefined
   #hasGatewayRefused = false
+  /** When the owners beyond the quickest are asked. It is `undefined` once all have been asked. */
+  #askOthersAtMs: number | undefined
+
+  override start(): void {
+    const { quickest } = this.asked
+    if (quickest === undefined || !this.#areEnough(quickest.peers)) return super.start()
+    this.#askOthersAtMs = Math.min(
+      this.nowMs + quickest.waitMs,
+      (this.nowMs + this.waitUntilMs) / 2
+    )
+    this.reviewBy(this.#askOthersAtMs)
+    this.startWith(quickest.peers)
+  }
 
   /**
    * An owner reads few pages at a time, so a refusal is usually brief. It counts as silence, and
@@ -39,10 +58,18 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
    * read also stops waiting for those values (`fetchesValues`).
    */
   override replied(from: PeerId, page: MessageOf<'fetched-range'>): void {
+    if (page.status !== 'ok' || page.hasGaps) this.#askOthers()
     if (page.status === 'ok' || page.status === 'not-owner') return super.replied(from, page)
     if (from !== this.#valuesFrom) return
     this.#hasGatewayRefused = true
     this.checkQuorum()
+  }
+
+  protected override retry(): void {
+    const atMs = this.#askOthersAtMs
+    if (atMs !== undefined && atMs > this.nowMs) this.reviewBy(atMs)
+    else this.#askOthers()
+    super.retry()
   }
 
   protected request(id: number, peer: PeerId): Message {
@@ -100,6 +127,27 @@ export class RangeCoordinator extends QuorumRead<RangeCall, MessageOf<'fetched-r
       )
     this.#pages.clear()
     return { kind: 'range', ...quorum, ...page, hadDigests: this.#valuesFrom !== undefined }
+  }
+
+  /** True if a complete reply from each of these peers ends the read, with its values. */
+  #areEnough(peers: readonly PeerId[]): boolean {
+    const { routing } = this.dependencies
+    const { serving, next } = routing.rings()
+    const counts = (peer: PeerId): boolean =>
+      this.owners.includes(peer) && routing.isReachable(peer) && routing.isDurable(peer)
+    return (
+      serving === next &&
+      peers.length >= this.asked.r &&
+      peers.every(counts) &&
+      (this.#valuesFrom === undefined || peers.includes(this.#valuesFrom))
+    )
+  }
+
+  #askOthers(): void {
+    if (this.#askOthersAtMs === undefined) return
+    this.#askOthersAtMs = undefined
+    for (const owner of this.owners)
+      if (this.dependencies.routing.isReachable(owner)) this.reachable(owner)
   }
 
   /**

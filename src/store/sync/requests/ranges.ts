@@ -16,11 +16,13 @@
  * false if the page may lack items.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
+import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { itemKey, listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'
 import { rangeRowsMax } from '../../../dynamo/core/limits.ts'
 import {
   emptyRecord,
   mergeRecords,
+  valueBytes,
   type WholeRecord
 } from '../../../dynamo/core/versions/record.ts'
 import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
@@ -71,6 +73,8 @@ export class Ranges {
   readonly #dependencies: RangeDependencies
   readonly #view: LocalView
   readonly #reads: Reads
+  /** For each list that is being read in long pages: who has answered the last, and how soon. */
+  readonly #quickest = new RecentMap<string, RangeCall['quickest']>(pagedListsMax)
 
   constructor(dependencies: RangeDependencies, view: LocalView, reads: Reads) {
     this.#view = view
@@ -150,9 +154,11 @@ export class Ranges {
       scan.addSource(this.#reads.sourceOf(anyItem), outcome.replied)
       const slice = new TimeSlice(this.#dependencies.clock)
       for (const [index, entry] of entries.entries()) {
-        await slice.pauseIfOver()
-        const { key } = entry
-        const reading = await this.#readingOfItem(entry, outcome, anyItem, request, withTimeLeft)
+        const { key, record } = entry
+        const paused = slice.pauseAfterRow(valueBytes(record))
+        if (paused !== undefined) await paused
+        const read = this.#readingOfItem(entry, outcome, anyItem, request, withTimeLeft)
+        const reading = read instanceof Promise ? await read : read
         if (isUnknown(reading)) return withoutQuorum(reading)
         scan.advance(key, reading)
         if (scan.state !== 'full') continue
@@ -223,7 +229,11 @@ export class Ranges {
     page: Bounds & Pick<RangeCall, 'limit' | 'takesDigests'>,
     request: CheckedRequestOptions
   ): Promise<RangeOutcome> {
-    const { calls, protocol, options } = this.#dependencies
+    const { calls, protocol, options, clock } = this.#dependencies
+    const listName = toMapKey(range.list)
+    const quickest = this.#quickest.take(listName)
+    const isFirstPage = (range.reverse ? page.before : page.from) === undefined
+    const startMs = clock.monotonicMs()
     const { r, sloppy, timeoutMs, signal } = request
     const call: RangeCall = {
       list: listPrefix(range.list),
@@ -231,9 +241,10 @@ export class Ranges {
       isBackwards: range.reverse,
       r,
       sloppy,
-      timeoutMs
+      timeoutMs,
+      quickest: isFirstPage ? undefined : quickest
     }
-    const outcome = await calls.run(
+    const outcome = (await calls.run(
       {
         kind: 'range',
         signal,
@@ -243,31 +254,44 @@ export class Ranges {
         retryOnOverload: request.retryOnOverload ?? options.retryOnOverload
       },
       (id, failed, leftMs) => protocol.read(id, { ...call, timeoutMs: leftMs }, failed)
-    )
-    return outcome as RangeOutcome
+    )) as RangeOutcome
+    // A short reply amid long ones only fills a page up, and says nothing of the next one's time.
+    const waitMs =
+      outcome.entries.length >= longPageItems
+        ? 2 * (clock.monotonicMs() - startMs) + spareWaitMs
+        : call.quickest?.waitMs
+    if (outcome.status === 'ok' && !outcome.isEnd && waitMs !== undefined)
+      this.#quickest.set(listName, { peers: outcome.replied, waitMs })
+    return outcome
   }
 
-  /** Values that did not fit into the page are read by themselves, unless this device has them. */
-  async #readingOfItem(
+  /**
+   * Values that did not fit into the page are read by themselves, unless this device has them. The
+   * usual item needs no further read, and gets no promise.
+   */
+  #readingOfItem(
     { key, record, hintedCopy, isHere }: Item,
     { replied, r, n }: RangeOutcome,
     anyItem: Uint8Array,
     request: CheckedRequestOptions,
     withTimeLeft: () => CheckedRequestOptions
-  ): Promise<Reading> {
+  ): Reading | Promise<Reading> {
     if (!isWhole(record))
-      return this.#reads.read(key, withTimeLeft(), (await this.#view.find(key))?.confirmed)
-    const ownCopy = this.#reads.mayLack(key, { status: 'ok' })
-      ? await this.#reads.lastCopy(key, record, hintedCopy)
-      : hintedCopy
-    return this.#reads.answered(
-      key,
-      { kind: 'get', status: 'ok', record, replied, r, n },
-      { record, hintedCopy: ownCopy, isHere },
-      mustBeMet(request, 'r'),
-      // All items of a list have the same owners, and those of `anyItem` are cached.
-      this.#reads.sourceOf(anyItem)
-    )
+      return this.#view
+        .find(key)
+        .then(known => this.#reads.read(key, withTimeLeft(), known?.confirmed))
+    const answered = (ownCopy: WholeRecord | undefined): Reading =>
+      this.#reads.answered(
+        key,
+        { kind: 'get', status: 'ok', record, replied, r, n },
+        { record, hintedCopy: ownCopy, isHere },
+        mustBeMet(request, 'r'),
+        // All items of a list have the same owners, and those of `anyItem` are cached.
+        this.#reads.sourceOf(anyItem)
+      )
+    return this.#reads.mayLack(key, { status: 'ok' })
+      ? this.#reads.lastCopy(key, record, hintedCopy).then(answered)
+      : answered(hintedCopy)
   }
 }
 
@@ -275,6 +299,12 @@ export class Ranges {
 const placeholderItem = Uint8Array.of(0)
 /** If a page lacks more values than this, it is quicker to read the page again. */
 const singleGetsMax = 2
+/** A shorter page costs so little that the next one is asked of all owners at once. */
+const longPageItems = 100
+/** The most lists for which the quickest owners are remembered. */
+const pagedListsMax = 64
+/** The quickest owners get twice the time of their last page, and this much more. */
+const spareWaitMs = 20
 /** Extra time for the local read when waiting for the owners used up the caller's timeout. */
 const localReadMs = 500
 
@@ -311,6 +341,7 @@ function mergePages(
   fromOwners: Page<Item>,
   local: Page<LocalItem>
 ): Page<Item> {
+  if (local.entries.length === 0) return fromOwners
   const items = new Map(fromOwners.entries.map(entry => [toMapKey(entry.key), entry]))
   for (const { key, hintedCopy } of local.entries) {
     const name = toMapKey(key)

@@ -328,3 +328,47 @@ describe('the quorum of a range', () => {
     expect(itemsOf(await range(cluster, ada, { sloppy: false }))).toEqual(['a'])
   })
 })
+
+describe('a later page of a long list', () => {
+  const items = numbered(300)
+
+  /** Reads the first of three pages. `asked` has the owners that are asked for the other two. */
+  async function afterFirstPage() {
+    const cluster = await clusterOf(3)
+    await fill(cluster, items)
+    await cluster.run(500)
+    const first = await range(cluster, ada, { limit: 100 })
+    await cluster.run(100)
+    const asked: PeerId[] = []
+    cluster.observer = {
+      sent: (_from, to, { type }) => void (type === 'fetch-range' && to !== ada && asked.push(to))
+    }
+    const readRest = async (options?: RangeOptions): Promise<readonly unknown[]> => {
+      const second = await range(cluster, ada, { limit: 100, from: first.next, ...options })
+      const third = await range(cluster, ada, { limit: 100, from: second.next, ...options })
+      expect([second.from, third.from]).toEqual(['owners', 'owners'])
+      return [first, second, third].flatMap(itemsOf)
+    }
+    const quick = first.replied.find(peer => peer !== ada) as PeerId
+    return { cluster, asked, readRest, quick, other: quick === ben ? cyd : ben }
+  }
+
+  test('is asked only of the owners that made the quorum of the page before', async () => {
+    const { asked, readRest, quick } = await afterFirstPage()
+    expect(await readRest()).toEqual(items)
+    expect(asked).toEqual([quick, quick])
+  })
+
+  test('is asked of all owners if its quorum is larger', async () => {
+    const { asked, readRest } = await afterFirstPage()
+    expect(await readRest({ r: 3 })).toEqual(items)
+    expect(asked.toSorted()).toEqual([ben, ben, cyd, cyd].toSorted())
+  })
+
+  test('comes from another owner within a short timeout if one of those falls silent', async () => {
+    const { cluster, asked, readRest, quick, other } = await afterFirstPage()
+    cluster.withholds = ({ message }, from) => from === quick && message.type === 'fetched-range'
+    expect(await readRest({ r: 2, timeoutMs: 300 })).toEqual(items)
+    expect(asked).toEqual([quick, other, other])
+  })
+})
