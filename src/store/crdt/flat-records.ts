@@ -1,6 +1,6 @@
 /**
  * Reads the value of a *flat record*, whose fields are all registers, straight from its stored text.
- * Building its tree (`dot-store.ts`) takes four times as long, and a reader of a long list wants
+ * Building its tree (`dot-store.ts`) takes several times as long, and a reader of a long list wants
  * nothing but the values.
  *
  * One regular expression matches the usual form of such an entry: each field has one value, and

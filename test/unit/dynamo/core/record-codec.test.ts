@@ -19,7 +19,7 @@ import {
 } from '../../../../src/dynamo/core/versions/record.ts'
 import { recordHash } from '../../../../src/dynamo/core/versions/record-hash.ts'
 import { decodeRecord, readWholeRecord } from '../../../../src/dynamo/core/versions/record-codec.ts'
-import { encodeRecord } from '../../../../src/dynamo/core/versions/record-writing.ts'
+import { EncodedRecord, encodeRecord } from '../../../../src/dynamo/core/versions/record-writing.ts'
 import { sizesOnly } from '../../../../src/dynamo/core/versions/record-excerpts.ts'
 import { sample } from '../../../setup/sample.ts'
 import { operations, ReplicatedKey, requestId } from './causal-history-model.ts'
@@ -304,4 +304,15 @@ describe('dots', () => {
     writeDot(out, sibling.dot)
     expect(readDot(new Reader(out.view()))).toEqual(sibling.dot)
   })
+})
+
+test('a record that stays encoded is written and read like the decoded one', async () => {
+  await fc.assert(
+    fc.property(records, record => {
+      const bytes = encodeRecord(record)
+      const encoded = new EncodedRecord(bytes)
+      expect(encodeRecord(encoded)).toEqual(bytes)
+      expect({ context: encoded.context, siblings: encoded.siblings }).toEqual(decodeRecord(bytes))
+    })
+  )
 })

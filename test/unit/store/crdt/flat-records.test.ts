@@ -89,8 +89,8 @@ function expectBothToAgree(storedText: string, more: Partial<SiblingInfo> = {}):
   }
 }
 
-test('an entry without a conflict takes the shortcut, also after an edit', () => {
-  fc.assert(
+test('an entry without a conflict takes the shortcut, also after an edit', async () => {
+  await fc.assert(
     fc.property(tasks, fc.option(tasks, { nil: undefined }), (first, second) => {
       const read = flatReaders.get(task.read)?.(stored(first, second))
       expect(read).toEqual(JSON.parse(JSON.stringify(second ?? first)))
@@ -98,11 +98,11 @@ test('an entry without a conflict takes the shortcut, also after an edit', () =>
   )
 })
 
-test('both readers agree on written entries, whatever the type that reads them', () => {
+test('both readers agree on written entries, whatever the type that reads them', async () => {
   const entries = fc
     .tuple(tasks, fc.option(tasks, { nil: undefined }), fc.boolean(), fc.constantFrom(1, 2, 12))
     .map(history => stored(...history))
-  fc.assert(
+  await fc.assert(
     fc.property(entries, fc.constantFrom({}, { expiresAt: 1_900_000_000_000 }), expectBothToAgree)
   )
 })
