@@ -25,6 +25,7 @@ import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { cursorMarkKey, markedListName } from './cache-row-writing.ts'
 import { markedSpans, spanMarksName } from './cache-rows.ts'
+import { namesWithin } from './span-sets.ts'
 import type { Span } from './spans.ts'
 
 /** One cached copy. Its record is only on the disk. */
@@ -53,6 +54,11 @@ interface IndexedList {
   bytes: number
   /** For a list of span marks: their spans, from the first use until the marks change. */
   spans: readonly Span[] | undefined
+  /**
+   * The names as an array, from the first range read until one is removed. New names are appended,
+   * and the next read sorts them in. So a page of a long list need not look at all its items.
+   */
+  ordered: { readonly names: string[]; isSorted: boolean } | undefined
 }
 
 const noNames: ReadonlySet<string> = new Set()
@@ -97,6 +103,16 @@ export class CacheIndex {
     return this.#lists.get(listName)?.names ?? noNames
   }
 
+  /** Those of {@link items} that lie in a span, in ascending order. */
+  itemsIn(listName: string, span: Span): readonly string[] {
+    const list = this.#lists.get(listName)
+    if (list === undefined) return []
+    const ordered = (list.ordered ??= { names: [...list.names], isSorted: false })
+    if (!ordered.isSorted) ordered.names.sort()
+    ordered.isSorted = true
+    return namesWithin(ordered.names, span)
+  }
+
   /** The complete spans of a list. Each new item of a download asks for them. */
   spans(listName: string): readonly Span[] {
     const marks = this.#lists.get(spanMarksName(listName))
@@ -116,17 +132,24 @@ export class CacheIndex {
   /** Adds a copy as the most recently used one. */
   set(copy: IndexedCopy, isUnread = false): void {
     const { name } = copy
+    const listName = listedUnder(copy)
+    let list = listName === undefined ? undefined : this.#lists.get(listName)
+    // The list has this name afterwards, so its order outlasts the removal of the former copy.
+    const ordered = list?.ordered
+    if (ordered !== undefined && list?.names.has(name) === false) {
+      ordered.isSorted &&= name > (ordered.names.at(-1) as string)
+      ordered.names.push(name)
+    }
     this.delete(name)
     this.#copies.set(name, copy)
     this.bytes += copy.bytes
     if (isUnread || copy.content === 'delete') this.#cold.add(name)
     else this.#lru.add(name)
-    const listName = listedUnder(copy)
     if (listName === undefined) return
-    let list = this.#lists.get(listName)
-    if (list === undefined)
-      this.#lists.set(listName, (list = { names: new Set(), bytes: 0, spans: undefined }))
+    list ??= { names: new Set(), bytes: 0, spans: undefined, ordered }
+    if (list.names.size === 0) this.#lists.set(listName, list)
     list.names.add(name)
+    list.ordered = ordered
     list.spans = undefined
     if (copy.content === 'value') list.bytes += copy.bytes
   }
@@ -154,6 +177,7 @@ export class CacheIndex {
     const list = this.#lists.get(listName)
     if (list === undefined) return
     list.names.delete(name)
+    list.ordered = undefined
     list.spans = undefined
     if (copy.content === 'value') list.bytes -= copy.bytes
     if (list.names.size === 0) this.#lists.delete(listName)

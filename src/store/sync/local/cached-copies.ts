@@ -216,6 +216,11 @@ export class CachedCopies {
     return this.#index.items(toMapKey(list))
   }
 
+  /** Those of {@link items} that lie in a span, in ascending order. */
+  itemsIn(list: Uint8Array, span: Span): readonly string[] {
+    return this.#index.itemsIn(toMapKey(list), span)
+  }
+
   /** The complete spans of a list. Each is as of a moment of its own. */
   spans(list: Uint8Array): readonly Span[] {
     return this.#index.spans(toMapKey(list))

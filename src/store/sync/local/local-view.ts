@@ -36,7 +36,7 @@ import { withHiddenWritesNamed } from './hidden-writes.ts'
 import type { CachedCopies } from './cached-copies.ts'
 import type { Overlay } from './overlay.ts'
 import { ReadPages } from './read-pages.ts'
-import { isCovered, isIn, readSpan, spanOf, type Span } from './spans.ts'
+import { isCovered, readSpan, spanOf, type Span } from './spans.ts'
 import { hasValue, StoredView, type LocalRangeOptions, type StoredRange } from './stored-view.ts'
 
 /** A watch as the view sees it. It has the confirmed state of its key or list in memory. */
@@ -210,15 +210,16 @@ export class LocalView {
   }
 
   /**
-   * The keys of a range that this device has shown or written, as strings (`toMapKey`). Owners may
-   * no longer have them, or not yet.
+   * The keys of a range that this device has shown or written, as strings (`toMapKey`) in ascending
+   * order. Owners may no longer have them, or not yet.
    */
-  async namesIn(range: CheckedRange): Promise<ReadonlySet<string>> {
+  async namesIn(range: CheckedRange): Promise<readonly string[]> {
     await this.cache.load()
     const span = spanOf(range)
-    const names = new Set(this.overlay.namesIn(span))
-    for (const name of this.cache.items(range.list)) if (isIn(span, name)) names.add(name)
-    return names
+    const cached = this.cache.items(range.list)
+    const names = this.cache.itemsIn(range.list, span)
+    const onlyWritten = new Set(this.overlay.namesIn(span).filter(name => !cached.has(name)))
+    return onlyWritten.size === 0 ? names : [...names, ...onlyWritten].sort()
   }
 
   /**

@@ -91,6 +91,20 @@ export function intersection(spans: readonly Span[], others: readonly Span[]): r
   return common
 }
 
+/** Those of some ascending names that lie in a span. Two binary searches find them. */
+export function namesWithin(names: readonly string[], { from, before }: Span): readonly string[] {
+  const countBelow = (bound: string): number => {
+    let [low, high] = [0, names.length]
+    while (low < high) {
+      const middle = (low + high) >> 1
+      if ((names[middle] as string) < bound) low = middle + 1
+      else high = middle
+    }
+    return low
+  }
+  return names.slice(countBelow(from), countBelow(before))
+}
+
 /** Turns a span into the bounds of a range of `list`. An open end gives `undefined`. */
 export function boundsOf(
   list: Uint8Array,

@@ -37,10 +37,12 @@ import { RangeScan, type Bounds, type RangeReading } from './range-scan.ts'
 import type { Reading, Reads } from './reads.ts'
 import { hasIdleTimeout } from '../../engine/driver/calls.ts'
 import type { Run } from '../../engine/driver/run.ts'
+import { forwards } from '../../engine/runtime/sorted-rows.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
 import { isHistoryList } from '../../support/history-lists.ts'
 import type { LocalView } from '../local/local-view.ts'
-import { nextAfter } from '../local/spans.ts'
+import { namesWithin } from '../local/span-sets.ts'
+import { nextAfter, type Span } from '../local/spans.ts'
 import { hasValue, itemOf } from '../local/stored-view.ts'
 
 interface AskedRange extends CheckedRange {
@@ -116,7 +118,7 @@ export class Ranges {
       timeoutMs: Math.max(Math.ceil(endsAtMs - this.#dependencies.clock.monotonicMs()), 1)
     })
     const scan = new RangeScan(range)
-    const localNames = inOrder(await this.#view.namesIn(range), range)
+    const localNames = await this.#view.namesIn(range)
     // The result if too few owners answer, as the opening comment lists it.
     const withoutQuorum = (missed: MissedQuorum): Promise<RangeReading> => {
       if (scan.state === 'partial') return Promise.resolve(scan.partialPage(missed))
@@ -129,9 +131,9 @@ export class Ranges {
       // One extra item shows whether there is another page.
       const limit = Math.min(Math.max(range.limit + 1, scanned), rangeRowsMax)
       const canAsk = await this.#reads.canAsk(anyItem, request.r, isQuorumExplicit)
-      const localNamesLeft = canAsk ? localNames.filter(isWithin(scan.remaining)) : []
+      const localNamesLeft = canAsk ? namesWithin(localNames, spanOfBounds(scan.remaining)) : []
       const localItems = await Promise.all(
-        localNamesLeft.slice(0, limit).map(name => this.#withHintedCopy(fromMapKey(name)))
+        firstOf(localNamesLeft, limit, range).map(name => this.#withHintedCopy(fromMapKey(name)))
       )
       if (!canAsk) {
         const n = this.#dependencies.protocol.owners(anyItem).length
@@ -325,11 +327,16 @@ function inOrder(names: Iterable<string>, { reverse }: CheckedRange): readonly s
   return reverse ? [...names].sort().reverse() : [...names].sort()
 }
 
-function isWithin({ from, before }: Bounds): (name: string) => boolean {
-  const [first, end] = [from, before].map(bound =>
-    bound === undefined ? undefined : toMapKey(bound)
-  )
-  return name => (first === undefined || name >= first) && (end === undefined || name < end)
+/** The first `count` of some ascending names, in the order of the range. */
+function firstOf(names: readonly string[], count: number, { reverse }: CheckedRange): string[] {
+  return reverse ? names.slice(-count).reverse() : names.slice(0, count)
+}
+
+function spanOfBounds({ from, before }: Bounds): Span {
+  return {
+    from: from === undefined ? forwards.start : toMapKey(from),
+    before: before === undefined ? forwards.end : toMapKey(before)
+  }
 }
 
 /**
