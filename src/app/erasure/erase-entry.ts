@@ -10,7 +10,7 @@
  *
  * Its files go too (`entry-files.ts`), and a lock keeps it from coming back (`entry-locks.ts`).
  */
-import { logOf } from '../../dynamo/core/document-log.ts'
+import { logOf } from '../../dynamo/core/log-name.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import type { EntryPath } from '../../dynamo/core/move-traces.ts'
 import type { Peer } from '../../store/api/peer.ts'

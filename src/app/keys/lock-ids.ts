@@ -1,7 +1,8 @@
 /** Names the lock of an erased entry (`../erasure/entry-locks.ts`), for servers and for commands. */
 import { toHex, toMapKey } from '../../dynamo/core/bytes/bytes.ts'
 import { sha256 } from '../../dynamo/core/bytes/hash.ts'
-import { logMarker, logOf } from '../../dynamo/core/document-log.ts'
+import { logMarker } from '../../dynamo/core/document-log.ts'
+import { logOf } from '../../dynamo/core/log-name.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 
 /** The log of the shared text that this key is an edit of, or `undefined` for any other key. */

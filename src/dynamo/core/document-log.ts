@@ -1,6 +1,6 @@
 /**
- * The edits of a Yjs document are the items of a list, its *log*. This file names that list after
- * the document's key.
+ * The edits of a Yjs document are the items of a list, its *log*. That list is named after the
+ * document's key (`log-name.ts`).
  *
  * The name is the key's *path*, followed by `:@yjs`. The path of a plain key is the key itself, and
  * that of `['a', 'b']` is `a/b`. A grant for a path also covers what follows it after a colon, so
@@ -9,30 +9,14 @@
  * The keys `'a/b'` and `['a', 'b']` have the same path. So for a two-part key, the name ends with
  * the length of the first part, and their logs are `a/b:@yjs` and `a/b:@yjs.1`.
  */
-import { concatBytes, toHex, toMapKey } from './bytes/bytes.ts'
-import { encodeUtf8 } from './bytes/codec.ts'
-import { sha256 } from './bytes/hash.ts'
+import { toMapKey } from './bytes/bytes.ts'
 import { itemKey, partsOf } from './ring/two-part-key.ts'
 
 export const logMarker = ':@yjs'
 const AT_SIGN = 0x40
 const SLASH = 0x2f
-/**
- * A longer path would leave too few bytes of a key for the item's id. Such a path is truncated, and
- * a hash of the key replaces the rest.
- */
-const pathBytesMax = 920
 
-/** The name of the list that has the edits of the document at `key`. */
-export function logOf(key: Uint8Array): Uint8Array {
-  const parts = partsOf(key)
-  const path = parts === undefined ? key : concatBytes(parts[0], encodeUtf8('/'), parts[1])
-  let suffix = parts === undefined ? '' : `.${parts[0].length}`
-  if (path.length > pathBytesMax) suffix = `#${toHex(sha256(key)).slice(0, 32)}`
-  return concatBytes(path.subarray(0, pathBytesMax), encodeUtf8(logMarker + suffix))
-}
-
-/** True for a name that {@link logOf} gives. It ends in `:@yjs`, `:@yjs.LENGTH` or `:@yjs#HASH`. */
+/** True for a name that `logOf` gives. It ends in `:@yjs`, `:@yjs.LENGTH` or `:@yjs#HASH`. */
 export function isLogName(list: string): boolean {
   return /:@yjs(\.\d+|#\w+)?$/.test(list)
 }

@@ -3,7 +3,7 @@
  * of their own, the document's *log*. Permissions and the outbox must treat a write to that log as
  * a write to the document.
  *
- * `logOf` in `document-log.ts` makes a log's name from two pieces. The first is the document's
+ * `logOf` in `log-name.ts` makes a log's name from two pieces. The first is the document's
  * *path*, which is its key with a slash between the parts. The second is an ending. The key `'a/b'`
  * has the log `a/b:@yjs`. The key `['a', 'b']` has `a/b:@yjs.1`, where 1 is the length of its first
  * part. A very long path is *truncated*, and the document's key then cannot be recovered from the

@@ -15,7 +15,7 @@
  */
 import type { Doc, Transaction } from 'yjs'
 import { equalBytes } from '../../dynamo/core/bytes/bytes.ts'
-import { logOf } from '../../dynamo/core/document-log.ts'
+import { logOf } from '../../dynamo/core/log-name.ts'
 import { StoreError } from '../../dynamo/core/errors.ts'
 import { partsOf } from '../../dynamo/core/ring/two-part-key.ts'
 import type { KeyInput } from '../../store/api/keys.ts'

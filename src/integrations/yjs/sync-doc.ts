@@ -2,7 +2,7 @@
  * The public calls for Yjs documents. `README.md` in this folder says how a document is stored.
  */
 import type { Doc } from 'yjs'
-import { logOf } from '../../dynamo/core/document-log.ts'
+import { logOf } from '../../dynamo/core/log-name.ts'
 import { StoreError, type WriteOutcome } from '../../dynamo/core/errors.ts'
 import type { ClearOptions } from '../../store/api/clearing.ts'
 import type { KeyInput } from '../../store/api/keys.ts'

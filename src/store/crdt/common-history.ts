@@ -14,10 +14,10 @@ import { childOf, JSON_TEXT, latest, REGISTER_NODE, TIME, type DotStore } from '
 import { isStamped, runsOf, shareRun, unstampedTimeOf } from './stamps.ts'
 
 /** The values of one register in each of two stores. */
-type Pair = readonly [readonly Dotted[], readonly Dotted[]]
+export type Pair = readonly [readonly Dotted[], readonly Dotted[]]
 
 /** The actors of devices that have edited the entry. Those of upgrades and moves do not count. */
-function editorsOf({ seen }: DotStore): readonly string[] {
+export function editorsOf({ seen }: DotStore): readonly string[] {
   return [...seen].flatMap(([actor, counter]) => (counter > 0 && originOf(actor) ? [actor] : []))
 }
 
@@ -64,17 +64,7 @@ export function presentRunsOf(store: DotStore): readonly string[] {
   return values.slice(0, 2).flatMap(value => runsOf([value]).slice(0, 1))
 }
 
-/**
- * True if the store may have lost the name of a write that it shares with a replica. A stamp is
- * bounded, and may keep as few as three runs besides its own. So this holds if the store has no
- * editors, and one of its registers names more than three runs.
- */
-export function mayHaveForgotten(store: DotStore): boolean {
-  const isLong = ([values]: Pair): boolean => runsOf(values).length > 3
-  return editorsOf(store).length === 0 && registersOf(store.root, store.root).some(isLong)
-}
-
-function registersOf(one: DotNode, other: DotNode): readonly Pair[] {
+export function registersOf(one: DotNode, other: DotNode): readonly Pair[] {
   return [...one.children].flatMap(([name, child]): readonly Pair[] => {
     if (name === REGISTER_NODE) return [[child.values, childOf(other, name).values]]
     // A child whose name begins with a dot is a field of a record.

@@ -14,6 +14,8 @@ import {
   timeAfter,
   type DotStore
 } from './dot-store.ts'
+import { editorsOf, registersOf, type Pair } from './common-history.ts'
+import { runsOf } from './stamps.ts'
 
 /** A value of the lineage has this in the place of its actor, followed by its move's id. */
 const lineageActor = '='
@@ -114,4 +116,14 @@ export function withArrival(store: DotStore, move: Move): DotStore {
 export function byArrival(one: DotStore, other: DotStore): number {
   const never: Dotted = [arrivalActor, 0, 0, '0']
   return byTime(valueOf(one, arrivalActor) ?? never, valueOf(other, arrivalActor) ?? never)
+}
+
+/**
+ * True if the store may have lost the name of a write that it shares with a replica. A stamp is
+ * bounded, and may keep as few as three runs besides its own. So this holds if the store has no
+ * editors, and one of its registers names more than three runs.
+ */
+export function mayHaveForgotten(store: DotStore): boolean {
+  const isLong = ([values]: Pair): boolean => runsOf(values).length > 3
+  return editorsOf(store).length === 0 && registersOf(store.root, store.root).some(isLong)
 }

@@ -6,7 +6,7 @@ import type { Socket } from 'node:net'
 import { setImmediate } from 'node:timers/promises'
 import * as ownYjs from 'yjs'
 import { freePorts } from '../../../src/cli/start/listen.ts'
-import { logOf } from '../../../src/dynamo/core/document-log.ts'
+import { logOf } from '../../../src/dynamo/core/log-name.ts'
 import {
   authorityOf,
   createKey,

@@ -14,7 +14,8 @@ import {
   snapshot
 } from 'yjs'
 import { isUpdate } from '../../../src/integrations/yjs/updates.ts'
-import { documentOf, logOf } from '../../../src/dynamo/core/document-log.ts'
+import { documentOf } from '../../../src/dynamo/core/document-log.ts'
+import { logOf } from '../../../src/dynamo/core/log-name.ts'
 import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
 import type { KeyInput, Peer, RangeEntry } from '../../../src/entry/public.ts'

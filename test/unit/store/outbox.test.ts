@@ -2,7 +2,7 @@
 import { expect, test, vi } from 'vitest'
 import { memoryStorage } from '../../../src/adapters/memory/memory-storage.ts'
 import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
-import { logOf } from '../../../src/dynamo/core/document-log.ts'
+import { logOf } from '../../../src/dynamo/core/log-name.ts'
 import type { RequestId } from '../../../src/dynamo/core/identifiers.ts'
 import { itemKey } from '../../../src/dynamo/core/ring/two-part-key.ts'
 import { nothingSeen } from '../../../src/dynamo/core/versions/record.ts'

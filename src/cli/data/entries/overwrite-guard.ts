@@ -10,7 +10,7 @@
  */
 import { listIn } from '../../../dynamo/core/document-manifest.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
-import { logOf } from '../../../dynamo/core/document-log.ts'
+import { logOf } from '../../../dynamo/core/log-name.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { GetOptions, GetResult } from '../../../store/api/requests.ts'
 import { readableValues } from '../../../store/peer/operations/readable-values.ts'

@@ -9,13 +9,12 @@
  * the two copies, and sends the tombstone again.
  */
 import {
-  isClosedMove,
   isMoveTombstone,
-  movedReasons,
   moveMissedBy,
   moveTombstone,
   supersedeCommonWrite
 } from '../../core/move-traces.ts'
+import { isClosedMove, movedReasons } from '../../core/move-refusals.ts'
 import {
   maximalSiblings,
   mergeRecords,

@@ -53,19 +53,3 @@ export class TimeSlice {
     return this.#clock.monotonicMs() >= this.#endMs
   }
 }
-
-/**
- * Runs the steps of a generator, and pauses only where a slice is over. So short work is done at
- * once, before anything else can run.
- */
-export async function inSlices(
-  clock: Clock,
-  steps: Iterator<undefined>,
-  signal: AbortSignal
-): Promise<void> {
-  const slice = new TimeSlice(clock)
-  while (!signal.aborted && steps.next().done !== true) {
-    const paused = slice.pauseIfOver()
-    if (paused !== undefined) await paused
-  }
-}

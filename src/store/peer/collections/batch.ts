@@ -7,7 +7,6 @@
  *    The steps of each key then run in their order, and give one write.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
-import { none } from '../../../dynamo/core/containers/short-list.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { batchBytesMax, batchWritesMax } from '../../../dynamo/core/limits.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
@@ -44,7 +43,6 @@ import { mergedWithUnseen, outdatedCopy } from './put-on-copy.ts'
 
 type Siblings = readonly SiblingInfo[]
 
-const noOptions = {}
 /** So many keys are written without a pause, however long that takes. */
 const keysWithoutPause = 16
 
@@ -97,11 +95,8 @@ async function collectAndWrite(
     return checked
   })
   const batchKeys = batch.keys
+  if (batchKeys.length === 0) return { durable: true }
   const report = progressReporter(engineLink, options?.onProgress)
-  if (batchKeys.length === 0) {
-    report(1)
-    return { durable: true }
-  }
   const keys = batchKeys.map(({ key }) => key)
   const pending = keys.map(key => new PendingEdit(key))
   // Until `release`, no later edit of these keys builds on what the screen shows. `release(true)`
@@ -123,15 +118,13 @@ async function collectAndWrite(
     // entry by a put and a delete. The put can then take over the per-actor counts of the deleted
     // entry's counters, even if the app has called `put` first.
     for (const [index, { siblings, plan }] of rounds.entries()) {
-      const paused = index < keysWithoutPause ? undefined : slice.pauseIfOver()
-      if (paused !== undefined) await paused
+      if (index >= keysWithoutPause) await slice.pauseIfOver()
       batch.reportDeletesAt(from + index, siblings)
       pending[from + index]?.setRequest(plan.requestId)
     }
     const writes: (PlannedWrite | undefined)[] = []
     for (const [index, round] of rounds.entries()) {
-      const paused = index < keysWithoutPause ? undefined : slice.pauseIfOver()
-      if (paused !== undefined) await paused
+      if (index >= keysWithoutPause) await slice.pauseIfOver()
       writes.push(batch.writeAt(from + index, round))
     }
     report((from + rounds.length) / keys.length / 2)
@@ -358,7 +351,7 @@ class CollectedBatch {
     if (kind === 'update') mustBeChange(valueOrChange)
     const takesContext = kind === 'put' && writing.encode !== undefined
     const expiresAtMs = kind === 'delete' ? undefined : this.#expiryOf(options, takesContext)
-    const { expiresAt, context } = (options ?? noOptions) as BatchEntryOptions
+    const { expiresAt, context } = (options ?? {}) as BatchEntryOptions
     const eventTag = this.tagFor(writing)
     const call = { batch: this, writing, id, expiresAt, expiresAtMs, eventTag }
     if (kind === 'put') return this.#addEntryPut(key, call, valueOrChange, context)
@@ -384,9 +377,10 @@ class CollectedBatch {
       return this.add(batchKey, step)
     }
     const json = jsonText(value)
-    const step = new DataTypePut(call, value, none, json)
+    const step = new DataTypePut(call, value, [], json)
     // Whether a put undoes a delete depends on what this tab had read when the put was called.
-    if (collections.deleted.has(list, call.id)) step.openFormat()
+    // So the format of such a put is made now.
+    if (collections.deleted.has(list, call.id)) void step.format
     // A data type can store a value in fewer bytes than its JSON has, so only half of those count
     // here. `writeAt` counts the real bytes.
     this.#copiedBytes += json.length / 2

@@ -65,12 +65,8 @@ abstract class EntryStep {
     this.eventTag = call.eventTag
   }
 
+  /** The entry's format, which is made at its first use. */
   get format(): Format<unknown> {
-    return this.openFormat()
-  }
-
-  /** Makes the entry's format, unless that is done. */
-  openFormat(): Format<unknown> {
     return (this.#format ??= this.newFormat())
   }
 

@@ -13,7 +13,8 @@
  * each step may be repeated, so a tab may close at any point. This file is for data types, and
  * `codec-redirects.ts` for codecs.
  */
-import { isMoveTombstone, movedReasons } from '../../../dynamo/core/move-traces.ts'
+import { isMoveTombstone } from '../../../dynamo/core/move-traces.ts'
+import { movedReasons } from '../../../dynamo/core/move-refusals.ts'
 import type { Sibling } from '../../../dynamo/core/versions/record.ts'
 import type { SiblingInfo } from '../../api/requests.ts'
 import { withMissedMove } from '../../crdt/arrivals.ts'

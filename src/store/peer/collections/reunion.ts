@@ -9,7 +9,8 @@
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { storedRequest } from '../../../dynamo/core/request-names.ts'
-import { isClosedMove, movedReasons, type EntryPath } from '../../../dynamo/core/move-traces.ts'
+import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
+import { isClosedMove, movedReasons } from '../../../dynamo/core/move-refusals.ts'
 import { addressListOf, placesIn } from '../../../dynamo/core/forwarding-address.ts'
 import { formatDot } from '../../../dynamo/core/versions/dot.ts'
 import type { Peer } from '../../api/peer.ts'

@@ -8,7 +8,7 @@
  * repeats the call: it would delete his item. So a clear stores a *deduplication record* before its
  * first delete, and a repeated call that finds this record is refused.
  */
-import { logOf } from '../../../dynamo/core/document-log.ts'
+import { logOf } from '../../../dynamo/core/log-name.ts'
 import { listIn } from '../../../dynamo/core/document-manifest.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import type { ClearResult } from '../../api/clearing.ts'

@@ -15,7 +15,7 @@
  * garbage collection (see `dynamo/core/containers/in-flight-map.ts`).
  */
 import { decodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
-import { movedReasons } from '../../../dynamo/core/move-traces.ts'
+import { movedReasons } from '../../../dynamo/core/move-refusals.ts'
 import { emptyContext, type CausalContext } from '../../../dynamo/core/versions/causal-context.ts'
 import type { Dot } from '../../../dynamo/core/versions/dot.ts'
 import type { WholeRecord } from '../../../dynamo/core/versions/record.ts'

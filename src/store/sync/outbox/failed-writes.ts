@@ -15,7 +15,8 @@
  * all its puts have succeeded.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { isMoveTombstone, movedReasons } from '../../../dynamo/core/move-traces.ts'
+import { isMoveTombstone } from '../../../dynamo/core/move-traces.ts'
+import { movedReasons } from '../../../dynamo/core/move-refusals.ts'
 import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
 import { textOf } from '../../support/text.ts'
 import type { Run } from '../../engine/driver/run.ts'

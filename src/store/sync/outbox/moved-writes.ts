@@ -5,13 +5,8 @@
  * key (`../../peer/collections/redirects.ts`), and then says here what has become of it.
  */
 import { decodeUtf8, encodeUtf8 } from '../../../dynamo/core/bytes/codec.ts'
-import {
-  isClosedMove,
-  isMoveTombstone,
-  movedReasons,
-  moveTombstone,
-  type EntryPath
-} from '../../../dynamo/core/move-traces.ts'
+import { isMoveTombstone, moveTombstone, type EntryPath } from '../../../dynamo/core/move-traces.ts'
+import { isClosedMove, movedReasons } from '../../../dynamo/core/move-refusals.ts'
 import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { CausalContext } from '../../../dynamo/core/versions/causal-context.ts'

@@ -229,8 +229,10 @@ export class SyncStates {
       for (const scope of scopes) this.#failedScopes.take(scope)
       this.#sendAtOnce(scopes, 'saving')
     }
+    if (this.#subscribers.size === 0) return call
+    const names = keys.map(toMapKey)
     for (const [set, scope] of [...this.#subscribers])
-      if (keys.some(key => isIn(scope, toMapKey(key)))) set('saving')
+      if (names.some(name => isIn(scope, name))) set('saving')
     return call
   }
 

@@ -133,7 +133,7 @@ export class Batches {
       repeatedCall === undefined ? [] : outbox.deduplication.overwriting(repeatedCall)
     const { writes, unsent } = await this.#makeWrites(call, request, laterCalls)
     if (writes.length > writesPerStep) await pause(run.clock, 0)
-    if (signal?.aborted === true) throw aborted(undefined, signal)
+    mustNotBeAborted(request)
     let ended = 0
     const countEnded = (): void => {
       if (++ended % keysPerPage === 0) call.back(ended / writes.length).catch(() => undefined)
@@ -228,7 +228,7 @@ export class Batches {
     try {
       for (let from = 0; from < keys.length; from += keysPerPage) {
         await slice.pauseIfOver()
-        if (request.signal?.aborted === true) throw aborted(undefined, request.signal)
+        mustNotBeAborted(request)
         run.calls.advanced()
         const page = keys.slice(from, from + keysPerPage)
         const routes = page.map(batchKey => ('route' in batchKey ? batchKey.route : undefined))
@@ -374,6 +374,10 @@ export class Batches {
     this.#dependencies.outbox.deduplication.succeeded(request.call)
     return { durable }
   }
+}
+
+function mustNotBeAborted({ signal }: CheckedRequestOptions): void {
+  if (signal?.aborted === true) throw aborted(undefined, signal)
 }
 
 /** Like `Promise.all`, but all have ended before the first error is thrown. */

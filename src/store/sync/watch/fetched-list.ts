@@ -11,7 +11,7 @@
  * documents has a `FetchedList` for each log, and is ready only when those are.
  */
 import { fromMapKey, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
-import { logOf } from '../../../dynamo/core/document-log.ts'
+import { logOf } from '../../../dynamo/core/log-name.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { offlineListsMax } from '../../../dynamo/core/limits.ts'
 import { listPrefix } from '../../../dynamo/core/ring/two-part-key.ts'

@@ -24,7 +24,7 @@ import {
 import type { CheckedRange } from '../../engine/input/options.ts'
 import type { ViewWatch } from '../local/local-view.ts'
 import { isIn, spanOf, type Span } from '../local/spans.ts'
-import { inSlices } from '../../engine/runtime/time-slice.ts'
+import { inSlices } from '../../engine/runtime/in-slices.ts'
 import { Mismatches } from './mismatches.ts'
 import { WatchedList, type MissingSpan } from './watched-list.ts'
 import { ListFollower, smallListMax, type FollowerDependencies } from './list-follower.ts'

@@ -15,7 +15,7 @@
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { emptyRecord } from '../../../dynamo/core/versions/record.ts'
-import { inSlices } from '../../engine/runtime/time-slice.ts'
+import { inSlices } from '../../engine/runtime/in-slices.ts'
 import type { ListSource, SourceDependencies } from './list-source.ts'
 
 const reportEveryMs = 60_000

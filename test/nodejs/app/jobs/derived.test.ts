@@ -1,6 +1,6 @@
 /** Declared derived lists with subgroups and with hooks. */
 import { expect, onTestFinished, test } from 'vitest'
-import { logOf } from '../../../../src/dynamo/core/document-log.ts'
+import { logOf } from '../../../../src/dynamo/core/log-name.ts'
 import { derive } from '../../../../src/entry/derive.ts'
 import { text } from '../../../../src/entry/public.ts'
 import { collectionsOf, defineModel, historyOf } from '../../../../src/entry/teams.ts'

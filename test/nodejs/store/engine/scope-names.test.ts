@@ -1,7 +1,7 @@
 /** A name that a user chooses cannot reach into another user's lists. */
 import { expect, onTestFinished, test } from 'vitest'
 import { httpHandler } from '../../../../src/app/http/handler.ts'
-import { logOf } from '../../../../src/dynamo/core/document-log.ts'
+import { logOf } from '../../../../src/dynamo/core/log-name.ts'
 import { grantsKey, grantsList, keepsReading } from '../../../../src/dynamo/core/members/grants.ts'
 import { grantsRoom } from '../../../../src/dynamo/core/members/room-grants.ts'
 import { itemKey, listPrefix } from '../../../../src/dynamo/core/ring/two-part-key.ts'

@@ -2,7 +2,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../../src/dynamo/core/bytes/codec.ts'
-import { logOf } from '../../../../src/dynamo/core/document-log.ts'
+import { logOf } from '../../../../src/dynamo/core/log-name.ts'
 import {
   grantsKey,
   grantsList,

@@ -1,6 +1,6 @@
 /** A page that its user has changed. It keeps an old ticket, and makes none of the library's checks. */
 import { userHeader } from '../../../../../src/app/session/user-header.ts'
-import { logOf } from '../../../../../src/dynamo/core/document-log.ts'
+import { logOf } from '../../../../../src/dynamo/core/log-name.ts'
 import type { PeerId } from '../../../../../src/dynamo/core/identifiers.ts'
 import { itemKey, listPrefix } from '../../../../../src/dynamo/core/ring/two-part-key.ts'
 import { nothingSeen } from '../../../../../src/dynamo/core/versions/record.ts'
