@@ -43,7 +43,7 @@ export const batchBugs: readonly PlantedBug[] = [
     breaks: 'a batch that the disk has refused reaches the servers in part',
     file: batchEntries,
     find: 'state.awaitsCommit = true',
-    replace: 'steps.sender.wake(entry.name, true)',
+    replace: '(steps as OutboxSteps).sender.wake(entry.name, true)',
     foundBy
   },
   {
@@ -56,7 +56,7 @@ export const batchBugs: readonly PlantedBug[] = [
   },
   {
     name: 'large-batch-stored-while-it-enters',
-    breaks: "another write's commit stores a part of a large batch",
+    breaks: 'an entry that changes while its batch enters is stored alone',
     file: batchEntries,
     find: 'steps.rows.holdUntil(entering)',
     replace: 'for (const entry of entries) steps.rows.update(entry)',

@@ -181,7 +181,7 @@ export const roleBugs: readonly PlantedBug[] = [
   },
   {
     name: 'skipped-link-is-not-abandoned',
-    breaks: "a tablet's unsent edits arrive unasked if the phone has never had its link",
+    breaks: 'the keyring does not lead a tablet on if the phone has never had its link',
     file: 'groups/people/records/set-aside.ts',
     find: '[linkIdOf(group.invite), ...replaces]',
     replace: '[linkIdOf(group.invite)]',

@@ -432,7 +432,11 @@ test('a tablet at a link that the phone has skipped brings no edit along either'
   await replaceLink()
   await remove(cy)
   await accept(await invite('Cy'), cy)
-  for (const device of [cy, tablet]) await world.visit(device)
+  await world.visit(cy)
+  // The tablet reads the keyring before any roster, so only the phone can tell it of the removal.
+  for (const { person } of [cy, tablet]) await world.settled(person.syncKeyring('always'))
+  expect(tablet.group.invite.cluster).toBe(ada.group.invite.cluster)
+  await world.visit(tablet)
   expect(await world.visit(tablet)).toEqual(['tea'])
   expect(await world.visit(ada)).toEqual(['tea'])
   expect(await world.settled(unsentEditsOf(tablet.app.host, tablet.group.id))).toHaveLength(1)

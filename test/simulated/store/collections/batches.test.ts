@@ -277,16 +277,17 @@ describe('a client', () => {
         if (at === device && outbox.length > 0) commits.push(outbox.map(({ type }) => type))
       }
     }
-    // One write is made in each of the tasks that follow the batch's reads.
+    // The batch begins to enter in the first task after its reads, while the disk is idle. Each of
+    // the next tasks makes a write.
     const type = (left: number): void => {
-      cluster.time.watch(peer.put(`u:typed${left}`, null, 'x'))
+      if (left <= 8) cluster.time.watch(peer.put(`u:typed${left}`, null, 'x'))
       if (left > 1) cluster.time.after(0, () => type(left - 1))
     }
     const fill = (batch: Batch): void => {
       batch.put('u:0', context, 'replaces the unsent one')
       for (let index = 1; index < 1500; index++) batch.put(`u:${index}`, null, 'x')
     }
-    const onProgress = (share: number): void => (share === 0.5 ? type(8) : undefined)
+    const onProgress = (share: number): void => (share === 0.5 ? type(10) : undefined)
     await cluster.ask(device, () => peer.batch(fill, { onProgress }))
     await cluster.run(1000)
     const withDelete = commits.filter(types => types.includes('delete'))
