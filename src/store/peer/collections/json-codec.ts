@@ -24,7 +24,11 @@ export function json<Value = Json>(..._json: OnlyJson<Value>): Codec<Value> {
   }
 }
 
-/** The text that {@link json} stores. It throws for the same values. */
+/**
+ * The text that {@link json} stores. It throws for the same values.
+ *
+ * @example const text = jsonText({ title: 'Milk' })
+ */
 export function jsonText(value: unknown): string {
   return checked(value, false, JSON.stringify)
 }
