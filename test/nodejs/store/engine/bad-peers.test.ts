@@ -125,8 +125,8 @@ const beforeAdmission: readonly BadPeer[] = [
   [
     'a newer version only',
     'ERR_WIRE_UNSUPPORTED',
-    visit => altered(visit, [8, 8, 16, 9]),
-    /speaks 7\.\.7, the refused one 8\.\.9/
+    visit => altered(visit, [8, 9, 16, 10]),
+    /speaks 7\.\.8, the refused one 9\.\.10/
   ],
   ['a frame of an unknown kind', 'ERR_WIRE_UNEXPECTED', () => frame(99)],
   [

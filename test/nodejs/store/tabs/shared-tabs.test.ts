@@ -33,7 +33,7 @@ function loseResult(field: string): Promise<void> {
 /** Reads end only when their calls are aborted. */
 function readsNeverAnswered(): MockInstance {
   return vi
-    .spyOn(Reads.prototype, 'read')
+    .spyOn(Reads.prototype, 'readForEdit')
     .mockImplementation(
       (_key, { signal }) =>
         new Promise((_, reject) =>
@@ -225,7 +225,7 @@ test.each(['leader', 'follower'])(
     const tabs = [await open(options), await open(options)] as const
     const tab = tabs[role === 'leader' ? 0 : 1]
     await tab.put('note', null, 'old')
-    const read = vi.spyOn(Reads.prototype, 'read').mockReturnValue(new Promise(() => undefined))
+    const read = vi.spyOn(Reads.prototype, 'readForEdit').mockReturnValue(new Promise(() => undefined))
     const updated = tab.update('note', (_values, [last]) => `${last?.text} and new`)
     for (const listener of leaving.get(tab) ?? []) listener()
     await updated
