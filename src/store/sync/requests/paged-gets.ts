@@ -54,11 +54,17 @@ export class PagedGets {
     return this.#call('read', { key, known }, request) as Promise<GetOutcome>
   }
 
-  /** Like {@link alone}, but the gets of this list that begin within a microtask share a page. */
+  /**
+   * Like {@link alone}. The first get of a list leaves at once, since most edits come by themselves.
+   * Those that follow it within a microtask share a page.
+   */
   together(key: Uint8Array, request: CheckedRequestOptions): Promise<GetOutcome> {
     const [list, item] = partsOf(key) ?? []
     if (list === undefined || item === undefined) return this.alone(key, request)
-    return new Promise(resolve => this.#pageFor(list, request).gets.push({ key, item, resolve }))
+    const isFirst = !this.#open.has(toMapKey(list))
+    const { gets } = this.#pageFor(list, request)
+    if (isFirst) return this.alone(key, request)
+    return new Promise(resolve => gets.push({ key, item, resolve }))
   }
 
   #pageFor(list: Uint8Array, request: CheckedRequestOptions): Page {

@@ -52,7 +52,7 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     await fill(cluster)
     const reads = readsOf(cluster, device)
     expect(await seenByBatch(cluster, device)).toEqual(expected)
-    expect(reads.single).toBe(0)
+    expect(reads.single).toBeLessThanOrEqual(2)
     expect(reads.pages).toBeLessThanOrEqual(2)
   })
 
@@ -63,7 +63,7 @@ describe.each(Object.entries(kinds))('%s', (_kind, begin) => {
     await cluster.ask(device, peer =>
       Promise.all(asked.map(number => counts(peer).update(idOf(number), (count = 0) => count + 1)))
     )
-    expect(reads.single).toBe(0)
+    expect(reads.single).toBeLessThanOrEqual(2)
     await cluster.settle()
     expect(await seenByBatch(cluster, ada)).toEqual(expected.map((count = 0) => count + 1))
   })
@@ -84,7 +84,7 @@ test('keys behind a reply that its bytes have cut short are read by themselves',
   await fill(cluster)
   const reads = readsOf(cluster, ben)
   expect(await seenByBatch(cluster, ben)).toEqual(expected)
-  expect(reads.single).toBeGreaterThan(0)
+  expect(reads.single).toBeGreaterThan(3)
   expect(reads.single).toBeLessThan(3 * asked.length)
 })
 
@@ -94,7 +94,7 @@ test('owners of 0.10.0 answer with a plain range', async () => {
   for (const owner of [ada, cyd]) cluster.peer(ben).ringPeer?.wireVersions.set(owner, 7)
   const reads = readsOf(cluster, ben)
   expect(await seenByBatch(cluster, ben)).toEqual(expected)
-  expect(reads.single).toBeGreaterThan(0)
+  expect(reads.single).toBeGreaterThan(3)
 })
 
 test('a client whose grants cover only some items of the list reads those one by one', async () => {
