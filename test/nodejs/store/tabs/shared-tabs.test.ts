@@ -225,7 +225,9 @@ test.each(['leader', 'follower'])(
     const tabs = [await open(options), await open(options)] as const
     const tab = tabs[role === 'leader' ? 0 : 1]
     await tab.put('note', null, 'old')
-    const read = vi.spyOn(Reads.prototype, 'readForEdit').mockReturnValue(new Promise(() => undefined))
+    const read = vi
+      .spyOn(Reads.prototype, 'readForEdit')
+      .mockReturnValue(new Promise(() => undefined))
     const updated = tab.update('note', (_values, [last]) => `${last?.text} and new`)
     for (const listener of leaving.get(tab) ?? []) listener()
     await updated
