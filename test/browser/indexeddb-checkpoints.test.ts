@@ -190,6 +190,22 @@ test('the pages of deleted rows are deleted', async () => {
   ).toBe(0)
 })
 
+test('neighbouring pages that deletes have thinned out become fewer', async () => {
+  const countPages = (): Promise<number> =>
+    withDatabase(name, database => database.count('pages', IDBKeyRange.upperBound(bytesOf('o'))))
+  const keys = Array.from({ length: 1500 }, (_, index) => numbered(index))
+  await storage.write(keys.map(key => put(key, 'v'.repeat(500))))
+  await checkpoint()
+  const before = await countPages()
+  await storage.write(keys.filter((_, index) => index % 10 > 0).map(del))
+  await checkpoint()
+  expect(await countPages()).toBeLessThan(before / 3)
+  await reopen()
+  expect(await keysOf(storage, { ...ALL, before: bytesOf('o') })).toEqual(
+    keys.filter((_, index) => index % 10 === 0)
+  )
+})
+
 test('an opener whose lock was stolen changes no row, also when a checkpoint has deleted its seal', async () => {
   await storage.write([put('a', '1')])
   await navigator.locks.request(`dynamesh:${name}`, { steal: true }, async () => undefined)

@@ -23,7 +23,14 @@ import { scanBounds } from '../rows/scan-bounds.ts'
 import type { PackedRow } from './packed-rows.ts'
 import { after, type Page } from './page-cache.ts'
 import { resultOf } from './requests.ts'
-import { binaryKey, recordOf, rowsOfPage, textOf, type InMemory } from './stored-rows.ts'
+import {
+  binaryKey,
+  concatPages,
+  recordOf,
+  rowsOfPage,
+  textOf,
+  type InMemory
+} from './stored-rows.ts'
 
 /** A row as it is stored, whose checksum has not been verified yet. */
 export type StoredRow = readonly [key: Uint8Array, row: Uint8Array]
@@ -219,11 +226,6 @@ async function pagesIn(
     horizon: pages[records - 1]?.at(-1)?.[0],
     cached: []
   }
-}
-
-/** Concatenates the pages. `flat` would take several times as long. */
-function concatPages(pages: readonly (readonly PackedRow[])[]): readonly PackedRow[] {
-  return ([] as PackedRow[]).concat(...pages)
 }
 
 /**

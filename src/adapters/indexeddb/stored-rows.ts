@@ -112,6 +112,11 @@ export function rowsOfPage(page: unknown): readonly PackedRow[] {
   return rows
 }
 
+/** Concatenates the pages. `flat` would take several times as long. */
+export function concatPages(pages: readonly (readonly PackedRow[])[]): readonly PackedRow[] {
+  return ([] as PackedRow[]).concat(...pages)
+}
+
 /** What IndexedDB takes as the key with this text. */
 export function binaryKey(text: string): Uint8Array<ArrayBuffer> {
   return fromMapKey(text) as Uint8Array<ArrayBuffer>

@@ -22,7 +22,7 @@ import { unpack, type Packed, type PackedRow } from './packed-rows.ts'
 import { pack, packedBytes, split } from './row-packing.ts'
 import { reading, resultOf } from './requests.ts'
 import { SearchableLog } from './searchable-log.ts'
-import { binaryKey, rowsOfPage, textOf } from './stored-rows.ts'
+import { binaryKey, concatPages, rowsOfPage, textOf } from './stored-rows.ts'
 
 /**
  * Larger pages save requests. But where writes are spread over a large storage, each rewrites a
@@ -50,6 +50,15 @@ export type Write = (
 ) => Promise<void>
 
 type Rewrite = (pages: IDBObjectStore) => void
+
+/**
+ * The changes of some pages that lie side by side. One request reads these pages, and their rows are
+ * divided anew. So pages that splits and deletes have left half empty become fewer and full.
+ */
+interface Run {
+  readonly changes: PackedRow[]
+  pages: number
+}
 
 interface Checkpoint {
   /** The keys that are still to be moved, in descending order, so a step takes from the end. */
@@ -174,47 +183,50 @@ export class WriteAheadLog {
     const pageKeys = await readPages(pages =>
       resultOf(pages.getAllKeys(keysFrom(keysLeft.at(-1) as string), STEP.pageKeys))
     )
-    const changes = this.#byPage(keysLeft, pageKeys.map(textOf))
-    const oldPages = await readPages(pages =>
+    const runs = this.#runsOf(keysLeft, pageKeys.map(textOf))
+    const oldPages = await readPages(store =>
       Promise.all(
-        changes.map(rows => resultOf<unknown>(pages.get(keysFrom((rows[0] as PackedRow)[0]))))
+        runs.map(({ changes, pages }) =>
+          resultOf<unknown[]>(store.getAll(keysFrom((changes[0] as PackedRow)[0]), pages))
+        )
       )
     )
-    const rewrites = changes.map((rows, index) => rewrite(rowsOfPage(oldPages[index]), rows))
+    const rewrites = runs.map(({ changes }, at) =>
+      rewrite(oldPages[at]?.map(rowsOfPage) ?? [], changes)
+    )
     await write(['pages'], transaction => {
       for (const apply of rewrites) apply(transaction.objectStore('pages'))
     })
-    const moved = changes.flat()
+    const moved = runs.flatMap(({ changes }) => changes)
     this.cache.outdate((moved[0] as PackedRow)[0], (moved.at(-1) as PackedRow)[0])
     for (const text of keysLeft.splice(-moved.length)) this.rows.delete(text)
     return moved.reduce((sum, row) => sum + packedBytes(row), 0)
   }
 
   /**
-   * Takes the changes for one step from the end of `keysLeft`, and returns one list for each page
-   * that they go into. `pages` has the keys of the next few pages. If it has fewer than
-   * `STEP.pageKeys`, no page follows them, and the keys after them begin a new page.
+   * Takes the changes for one step from the end of `keysLeft`. `pages` has the keys of the next few
+   * pages. If it has fewer than `STEP.pageKeys`, no page follows them, and the keys after them begin
+   * a new page.
    */
-  #byPage(
-    keysLeft: readonly string[],
-    pages: readonly string[]
-  ): readonly (readonly PackedRow[])[] {
-    const changes = new Map<number, PackedRow[]>()
+  #runsOf(keysLeft: readonly string[], pages: readonly string[]): readonly Run[] {
+    const runs: Run[] = []
+    const changed = new Set<number>()
     let page = 0
     let bytes = 0
     for (let index = keysLeft.length - 1; index >= 0 && bytes < STEP.bytes; index--) {
       const text = keysLeft[index] as string
       while (page < pages.length && (pages[page] as string) < text) page++
-      const isPastKnownPages = page === STEP.pageKeys
-      const needsTooManyPages = !changes.has(page) && changes.size === STEP.pages
-      if (isPastKnownPages || needsTooManyPages) break
+      const isNewPage = !changed.has(page)
+      if (page === STEP.pageKeys || (isNewPage && changed.size === STEP.pages)) break
+      if (isNewPage && !changed.has(page - 1)) runs.push({ changes: [], pages: 0 })
+      const run = runs.at(-1) as Run
       const row: PackedRow = [text, this.rows.get(text)]
-      const rows = changes.get(page)
-      if (rows === undefined) changes.set(page, [row])
-      else rows.push(row)
+      changed.add(page)
+      run.pages += Number(isNewPage)
+      run.changes.push(row)
       bytes += packedBytes(row)
     }
-    return [...changes.values()]
+    return runs
   }
 }
 
@@ -243,11 +255,12 @@ function merged(before: readonly PackedRow[], changes: readonly PackedRow[]): re
 }
 
 /**
- * Returns a function that replaces a page by as many pages as its changed rows need, which may be
- * none. A page is stored under the key of its last row.
+ * Returns a function that replaces the pages of a run by as many as their changed rows need, which
+ * may be none. A page is stored under the key of its last row.
  */
-function rewrite(before: readonly PackedRow[], changes: readonly PackedRow[]): Rewrite {
-  const oldKey = before.at(-1)?.[0]
+function rewrite(old: readonly (readonly PackedRow[])[], changes: readonly PackedRow[]): Rewrite {
+  const oldKeys = old.flatMap(page => page.at(-1)?.[0] ?? [])
+  const before = concatPages(old)
   const rows = merged(before, changes)
   const deletesOnlyAbsentRows =
     rows.length === before.length && changes.every(([, row]) => row === undefined)
@@ -259,7 +272,11 @@ function rewrite(before: readonly PackedRow[], changes: readonly PackedRow[]): R
     ])
   )
   return pages => {
-    if (oldKey !== undefined && !records.has(oldKey)) pages.delete(binaryKey(oldKey))
+    const gone = oldKeys.filter(text => !records.has(text))
+    const [first, last] = [gone[0], gone.at(-1)]
+    // A page between those two that keeps its key is put again below.
+    if (first !== undefined && last !== undefined)
+      pages.delete(IDBKeyRange.bound(binaryKey(first), binaryKey(last)))
     for (const [text, record] of records) pages.put(record, binaryKey(text))
   }
 }
