@@ -235,23 +235,30 @@ describe('actions', () => {
     expect(applied).toEqual(['Ben signs the report'])
   })
 
-  test('one that was sent while the server was away waits for those writes too', async () => {
-    const { cluster, backEnd, phone, page, applied } = await started()
-    await cluster.stop(backEnd)
-    const restore = backUp(cluster, server)
-    await cluster.ask(phone, async peer => {
-      const lines = (from: number) =>
-        Promise.all(Array.from({ length: 300 }, (_, at) => notes(peer).put(`${from + at}`, 'line')))
-      await lines(0)
-      await notes(peer).put('report', 'the report')
-      await lines(300)
-    })
-    await cluster.stop(server)
-    await cluster.ask(phone, () => page.actions.send('sign', 'Ben'))
-    await restore([phone])
-    for (const peer of [backEnd, phone]) await comeBack(cluster, peer)
-    expect(applied).toEqual(['Ben signs the report'])
-  })
+  // A back end tells of no restore, and the device greets it before the server behind it.
+  test.for(['directly', 'through a back end'])(
+    'one that was sent while the server was away waits too, if the device gets there %s',
+    async way => {
+      const { cluster, backEnd, phone, page, applied } = await started()
+      await cluster.stop(backEnd)
+      const restore = backUp(cluster, server)
+      await cluster.ask(phone, async peer => {
+        const lines = (from: number) =>
+          Promise.all(
+            Array.from({ length: 300 }, (_, at) => notes(peer).put(`${from + at}`, 'line'))
+          )
+        await lines(0)
+        await notes(peer).put('report', 'the report')
+        await lines(300)
+      })
+      await cluster.stop(server)
+      await cluster.ask(phone, () => page.actions.send('sign', 'Ben'))
+      await restore([phone])
+      cluster.partition([phone], [way === 'directly' ? backEnd : server])
+      for (const peer of [backEnd, phone]) await comeBack(cluster, peer)
+      expect(applied).toEqual(['Ben signs the report'])
+    }
+  )
 
   test('a device keeps only its last ones', async () => {
     const { cluster, backEnd, phone, page } = await started()

@@ -99,6 +99,14 @@ export const restoreBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'action-leaves-before-the-hello',
+    breaks: 'an action overtakes the lost writes if its device first reaches a back end',
+    file: 'store/sync/outbox/sender.ts',
+    find: 'entry.isDependent && lacksServersHello(',
+    replace: 'entry.isUpdate && !entry.isDependent && lacksServersHello(',
+    foundBy
+  },
+  {
     name: 'spare-copy-forgets-other-writers',
     breaks: 'a history gives the lost edit of one user to the user whose write brings it back',
     file: 'store/sync/outbox/entry.ts',

@@ -27,6 +27,12 @@ export function servingServers(routing: Routing): readonly PeerId[] {
     .filter(peer => routing.isDurable(peer))
 }
 
+/** True for a client that has no connection or session with any of the ring's servers. */
+export function lacksServersHello({ ringPeer }: Pick<Run, 'ringPeer'>): boolean {
+  const servers = ringPeer.gate.isClient ? servingServers(ringPeer) : []
+  return servers.length > 0 && !servers.some(server => ringPeer.detector.isConnected(server))
+}
+
 /** The durable owners of a key that answer. */
 export function reachableServers(
   { ringPeer }: Pick<Run, 'ringPeer'>,

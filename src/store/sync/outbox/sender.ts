@@ -38,7 +38,12 @@ import type { PutCall } from '../../../dynamo/protocol/wire/messages.ts'
 import type { GetOutcome, PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
 import { WriteRateLimiter } from '../../engine/access/write-rate-limiter.ts'
 import type { Run } from '../../engine/driver/run.ts'
-import { hasServers, reachableServers, serverCopies } from '../../engine/driver/servers.ts'
+import {
+  hasServers,
+  lacksServersHello,
+  reachableServers,
+  serverCopies
+} from '../../engine/driver/servers.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
 import { pause } from '../../support/pause.ts'
 import type { Entries } from './entries.ts'
@@ -497,6 +502,13 @@ export class Sender {
       // handled in one task, and block the event loop.
       await pause(this.#dependencies.clock, 0)
       return result
+    }
+    // A client's gateway may be a back end that has run since before a restore, and tells of none.
+    // This put would then leave right after the owner's hello, ahead of the lost writes that it
+    // depends on (`restore-check.ts`). So a read fetches that hello first.
+    if (entry.isDependent && lacksServersHello(this.#dependencies)) {
+      await this.#read(entry.key)
+      if (!this.#isStillToSend(entry) || this.#outbox.dependents.holdsBack(entry)) return 'done'
     }
     const marked = wasSent ? undefined : this.#outbox.markSent(entry)
     if (marked !== undefined) await marked
