@@ -69,7 +69,7 @@ import { awaitedKey } from './records/lockout-keys.ts'
 import { watchRequests } from './lockouts/lockout-watch.ts'
 import { confirming } from './lockouts/granting.ts'
 import { Lockouts } from './lockouts/lockout.ts'
-import { refuseRevokedLink } from './lockouts/revoked-link.ts'
+import { isOwnKeyringRevoked, refuseRevokedLink } from './lockouts/revoked-link.ts'
 import {
   groupWithId,
   idsIn,
@@ -218,7 +218,7 @@ export class DevicePerson {
   /** Each visit syncs with `'always'`, so that also goes on with an unfinished lockout. */
   async syncKeyring(when: 'always' | 'if changed here'): Promise<void> {
     if (when === 'always') await this.#lockouts.resume()
-    return this.#keyringSyncs.run(() => syncKeyring(this.#host, when))
+    return this.#keyringSyncs.run(() => syncKeyring(this.#host, when, isOwnKeyringRevoked))
   }
 
   /** Unless `isForced`, rejects if the group counts on this person as an owner (`leaving.ts`). */
@@ -327,7 +327,7 @@ export class DevicePerson {
       // `syncKeyring` goes on without a slow relay, which may be the only one that has the keyring.
       // So the keyring that was read above is merged in first.
       if (keyring !== undefined) await mergeIntoDevice(host, joined, keyring)
-      await syncKeyring(host, 'always')
+      await syncKeyring(host, 'always', isOwnKeyringRevoked)
     })
     return true
   }

@@ -2,6 +2,7 @@
 import type { PlantedBug } from './planted-bug.ts'
 
 const missedGroups = 'simulated/groups/people/missed-groups.test.ts'
+const missedLockout = 'simulated/groups/people/missed-lockout.test.ts'
 const deviceLinks = 'simulated/groups/people/device-links.test.ts'
 
 export const lockoutBugs: readonly PlantedBug[] = [
@@ -44,5 +45,21 @@ export const lockoutBugs: readonly PlantedBug[] = [
     find: '(isRequested ||= isSo)',
     replace: '(isRequested &&= isSo)',
     foundBy: deviceLinks
+  },
+  {
+    name: 'revoked-keyring-gets-new-groups',
+    breaks: 'a device that is not linked again gives its new groups to the thief',
+    file: 'groups/people/keyrings/keyring-sync.ts',
+    find: 'isWithheld ? kept : mergeKeyrings(kept, own)',
+    replace: 'mergeKeyrings(kept, own)',
+    foundBy: missedLockout
+  },
+  {
+    name: 'forgotten-stolen-key-returns',
+    breaks: 'a device that has forgotten a group joins it again with the stolen key',
+    file: 'groups/people/keyrings/keyring.ts',
+    find: '&& !isDeclinedFor(group, entry, person)',
+    replace: '',
+    foundBy: missedLockout
   }
 ]

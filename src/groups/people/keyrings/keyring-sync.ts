@@ -18,9 +18,18 @@ import { sha256 } from '../../../dynamo/core/bytes/hash.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import { deriveKey } from '../../../store/mailbox/format/key-derivation.ts'
 import { utf8 } from '../../../store/support/text.ts'
-import type { KeyringAddress, KnownGroup, PeopleHost } from '../records/host.ts'
+import type { KeyringAddress, KeyringGroup, KnownGroup, PeopleHost } from '../records/host.ts'
+import { lockedOutError } from '../rosters/missed-lockout.ts'
 import { checkRoster } from '../rosters/roster-sync.ts'
-import { isJoinedAnew, keyringOf, mergeKeyrings, mergePerson, withKeyring } from './keyring.ts'
+import {
+  isJoinedAnew,
+  keyringOf,
+  lacksLinkOf,
+  mergeKeyrings,
+  mergePerson,
+  sharedPartOf,
+  withKeyring
+} from './keyring.ts'
 import {
   isFromLockout,
   isStoredKeyring,
@@ -104,13 +113,17 @@ export async function readWholeKeyring(host: PeopleHost): Promise<Keyring | unde
   return keyrings.length === 0 ? undefined : keyrings.reduce(mergeKeyrings, keyringOf(person, []))
 }
 
+/** Resolves to true if a lockout is replacing the keys of these entries, or has replaced them. */
+type IsRevoked = (host: PeopleHost, entries: readonly KeyringGroup[]) => Promise<boolean>
+
 /**
  * Merges this device's groups with each register of the keyring. With `'if changed here'`, it asks
  * no relay unless the device has changed since the last sync. Rejects if no relay answers.
  */
 export async function syncKeyring(
   host: PeopleHost,
-  when: 'always' | 'if changed here'
+  when: 'always' | 'if changed here',
+  isRevoked: IsRevoked
 ): Promise<void> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     // After the theft of a device, the person changes to a new keyring in two writes
@@ -128,7 +141,7 @@ export async function syncKeyring(
       host.environment,
       person.keyrings.flatMap(address =>
         keyringRegisters(host, address, groups).map(register =>
-          syncRegister(host, address, register, seenBefore ?? [])
+          syncRegister(host, address, register, seenBefore ?? [], isRevoked)
         )
       )
     )
@@ -147,14 +160,25 @@ async function syncRegister(
   host: PeopleHost,
   address: KeyringAddress,
   register: KeyringRegister,
-  seen: readonly string[]
+  seen: readonly string[],
+  isRevoked: IsRevoked
 ): Promise<string> {
   for (let attempt = 0; attempt < attemptsMax; attempt++) {
     const { names, isSeen, document } = await register.read(seen)
     const head = names.at(-1) ?? ''
     if (isSeen) return head
     const own = await mergeIntoDevice(host, address, document)
-    const merged = mergeKeyrings(document ?? { ...own, groups: [] }, own)
+    const groups = await host.groups.read()
+    // A relay may have lost the keyring, and then gets back at least what it had.
+    const kept = document ?? sharedPartOf(own, groups)
+    // Ada has locked her phone out, and has not linked this laptop again. So the thief still reads
+    // this keyring, and must not find the link of a group that the laptop has joined since. A
+    // keyring's first write is not checked, because no other device has that keyring yet.
+    const isFirst = document === undefined && kept.groups.length === 0
+    const hasNewLink = !isFirst && groups.some(group => lacksLinkOf(kept, group))
+    const isWithheld = hasNewLink && (await isRevoked(host, [...kept.groups, ...own.groups]))
+    if (isWithheld) host.warn('a new group stays on this device', lockedOutError())
+    const merged = isWithheld ? kept : mergeKeyrings(kept, own)
     if (hasSameJsonText(merged, document)) return head
     const written = await register.write(names, merged, host.environment)
     if (written === undefined) continue

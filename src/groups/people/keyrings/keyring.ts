@@ -75,6 +75,21 @@ export function keyringOf(
   return { name, keyrings, forgotten, isFromLockout: isFromLockout(keyrings[0]), groups: entries }
 }
 
+/** Returns the part of this device's keyring, `own`, that has been at a relay. */
+export function sharedPartOf(own: Keyring, groups: readonly KnownGroup[]): Keyring {
+  const ids = groups.flatMap(group => (membershipOf(group).linkedCopies ? [group.id] : []))
+  return { ...own, groups: own.groups.filter(({ copies }) => copies.some(id => ids.includes(id))) }
+}
+
+/** True unless the keyring has the group's link, or a key for which a roster has that link. */
+export function lacksLinkOf({ groups: entries }: Keyring, group: KnownGroup): boolean {
+  const listed = peopleIn(rosterOf(group))
+  return !entries.some(
+    entry =>
+      entry.invite.cluster === group.invite.cluster || idsIn(entry).some(id => listed.includes(id))
+  )
+}
+
 /** Finds the entry that describes this device's `group`. */
 export function entryFor(
   group: KnownGroup,
@@ -161,7 +176,9 @@ export function withKeyring(
 ): readonly KnownGroup[] {
   let groups = known
   for (const entry of keyring.groups) {
-    const same = groups.filter(group => isSameGroup(entryOf(group), entry))
+    const same = groups.filter(
+      group => isSameGroup(entryOf(group), entry) && !isDeclinedFor(group, entry, person)
+    )
     const isLinkInUse = groups.some(group => usesLink(group, entry.invite))
     for (const { id } of same) {
       // The group is looked up again, because an earlier turn of this loop may have merged it with
@@ -183,8 +200,8 @@ export function withKeyring(
 
 /** Notes which other devices have the group. Returns `group` itself if nothing changes. */
 function withLinkedCopies(group: KnownGroup, entry: KeyringGroup, person: OwnPerson): KnownGroup {
-  const { linkedCopies: known = [], mergedIds } = membershipOf(group)
-  const copies = boundedUnion(known, entry.copies).filter(
+  const { linkedCopies: known, mergedIds } = membershipOf(group)
+  const copies = boundedUnion(known ?? [], entry.copies).filter(
     id => id !== group.id && !mergedIds.includes(id)
   )
   const linkedCopies = keptCopies({ ...entry, copies }, person)
@@ -370,6 +387,15 @@ function keptCopies(
   { forgotten }: Pick<OwnPerson, 'forgotten'>
 ): readonly string[] {
   return copies.filter(id => !forgotten.includes(id)).slice(0, copiesMax)
+}
+
+/**
+ * True if this device has forgotten the entry's group, and has joined it again by a later link.
+ * With the group it has forgotten the rosters, which may have shown the entry's keys as stolen. So
+ * it takes those keys only once the keyring has taken its new one (`keyring-sync.ts`).
+ */
+function isDeclinedFor(group: KnownGroup, entry: KeyringGroup, { declined }: OwnPerson): boolean {
+  return idsIn(entry).some(id => declined.includes(id)) && isOutdatedStranger(entry, entryOf(group))
 }
 
 /**

@@ -14,6 +14,7 @@ import type { KeyringGroup, KnownGroup, PeopleHost } from '../records/host.ts'
 import { latestIdsOf } from '../records/lockout-keys.ts'
 import { isSignedByAll } from '../records/lockout-request.ts'
 import { idsIn } from '../records/membership.ts'
+import { isLockedOutOf } from '../rosters/missed-lockout.ts'
 import { newestRoster } from '../rosters/roster-chain.ts'
 import { readRequests } from './lockout-register.ts'
 
@@ -27,13 +28,7 @@ export async function refuseRevokedLink(
   host: PeopleHost,
   entries: readonly KeyringGroup[]
 ): Promise<void> {
-  const checked = entries.slice(0, checkedGroupsMax)
-  let [replacedCount, isRequested] = [0, false]
-  const checks = checked.flatMap(entry => [
-    isReplaced(host, entry).then(isSo => (replacedCount += Number(isSo))),
-    isAskedToGo(host, entry).then(isSo => (isRequested ||= isSo))
-  ])
-  await atMost(host.environment, checkMsMax, Promise.allSettled(checks))
+  const { replacedCount, isRequested } = await lockoutsOf(host, entries)
   if (replacedCount === 0 && !isRequested) return
   // Once each group has replaced the link's keys, opening it anyway would give nothing.
   const needsForce = replacedCount < entries.length
@@ -45,6 +40,32 @@ export async function refuseRevokedLink(
     `A lockout has revoked this link. Make a new one on the device on which you have locked your lost phone out. If that was not you, ${advice}.`,
     { details: { deviceLink: 'revoked', needsForce } }
   )
+}
+
+/** Asks the same of this device's own keyring, and first the rosters that the device has stored. */
+export async function isOwnKeyringRevoked(
+  host: PeopleHost,
+  entries: readonly KeyringGroup[]
+): Promise<boolean> {
+  for (const group of await host.groups.read()) if (await isLockedOutOf(host, group)) return true
+  const links = entries.map(({ invite }) => invite.cluster)
+  const distinct = entries.filter(({ invite }, index) => links.indexOf(invite.cluster) === index)
+  const { replacedCount, isRequested } = await lockoutsOf(host, distinct)
+  return replacedCount > 0 || isRequested
+}
+
+async function lockoutsOf(
+  host: PeopleHost,
+  entries: readonly KeyringGroup[]
+): Promise<{ readonly replacedCount: number; readonly isRequested: boolean }> {
+  const checked = entries.slice(0, checkedGroupsMax)
+  let [replacedCount, isRequested] = [0, false]
+  const checks = checked.flatMap(entry => [
+    isReplaced(host, entry).then(isSo => (replacedCount += Number(isSo))),
+    isAskedToGo(host, entry).then(isSo => (isRequested ||= isSo))
+  ])
+  await atMost(host.environment, checkMsMax, Promise.allSettled(checks))
+  return { replacedCount, isRequested }
 }
 
 function groupOf({ invite }: KeyringGroup): KnownGroup {

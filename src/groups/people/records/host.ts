@@ -186,7 +186,10 @@ export interface Membership {
    * Ben has two records if he has opened both an old link and a new one.
    */
   readonly mergedIds: readonly string[]
-  /** The group's ids on the person's other devices. A relay may lose the keyring that lists them. */
+  /**
+   * The group's ids on the person's other devices. A relay may lose the keyring that lists them.
+   * It is `undefined` until the group has been in her present keyring.
+   */
   readonly linkedCopies?: readonly string[] | undefined
   /**
    * The user's name for the group when the keyring was last merged. If `KnownGroup.name` differs,

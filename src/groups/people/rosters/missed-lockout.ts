@@ -13,21 +13,29 @@ import { latestIdsOf } from '../records/lockout-keys.ts'
 import { membershipOf } from '../records/membership.ts'
 import { logOf, rosterRegisters } from './roster-log.ts'
 
+export async function refuseIfLockedOut(host: PeopleHost, group: KnownGroup): Promise<void> {
+  if (await isLockedOutOf(host, group)) throw lockedOutError()
+}
+
 /**
- * Rejects if a roster has replaced this device's keys. A device copies the log of rosters before it
+ * True if a roster has replaced this device's keys. A device copies the log of rosters before it
  * counts as removed, so this needs no relay, and also finds a lockout that later rosters omit.
  */
-export async function refuseIfLockedOut(host: PeopleHost, group: KnownGroup): Promise<void> {
+export async function isLockedOutOf(host: PeopleHost, group: KnownGroup): Promise<boolean> {
   const membership = membershipOf(group)
   const { roster: signer, relays } = group.invite
-  if (membership.link.isRemoved !== true || signer === undefined) return
+  if (membership.link.isRemoved !== true || signer === undefined) return false
   const [register] = rosterRegisters(host, group, { signer, relays })
   const ids = latestIdsOf(membership)
   for (const segment of logOf(group, signer).toReversed())
-    if (formerIdsIn(await register?.documentIn(segment)).some(id => ids.includes(id)))
-      throw new StoreError(
-        'ERR_INVITE',
-        'This device was locked out together with a lost phone. Link it again from the device on which you did that, and then open this link again. If that was not you, lock out from here first.',
-        { details: { deviceLink: 'revoked' } }
-      )
+    if (formerIdsIn(await register?.documentIn(segment)).some(id => ids.includes(id))) return true
+  return false
+}
+
+export function lockedOutError(): StoreError {
+  return new StoreError(
+    'ERR_INVITE',
+    'This device was locked out together with a lost phone. Link it again from the device on which you did that, and then try again. If that was not you, lock out from here first.',
+    { details: { deviceLink: 'revoked' } }
+  )
 }

@@ -12,7 +12,10 @@ import type { KeyringAddress } from '../../../../src/groups/people/records/host.
 import { invitationLinkOf } from '../../../../src/groups/people/invitations/invitation-link.ts'
 import { entryOf } from '../../../../src/groups/people/formats/invitation-list.ts'
 import { secretsOf } from '../../../../src/groups/people/invitations/invitation-register.ts'
-import { keyringRegisters } from '../../../../src/groups/people/keyrings/keyring-sync.ts'
+import {
+  keyringRegisters,
+  syncKeyring
+} from '../../../../src/groups/people/keyrings/keyring-sync.ts'
 import { findKeyring } from '../../../../src/groups/people/keyrings/find-keyring.ts'
 import { keyringOf } from '../../../../src/groups/people/keyrings/keyring.ts'
 import {
@@ -189,7 +192,9 @@ async function leadAstray({ world, phone, tablet }: Awaited<ReturnType<typeof lo
     roster: newKeyPair(phone.app.host.environment).id
   }
   phone.records.groups = [movedTo(phone.group, invite)]
-  for (const { person } of [phone, tablet]) await world.settled(person.syncKeyring('always'))
+  // His page is modified, and writes a keyring that is revoked.
+  await world.settled(syncKeyring(phone.app.host, 'always', async () => false))
+  await world.settled(tablet.person.syncKeyring('always'))
   expect(tablet.group.invite).toEqual(invite)
 }
 

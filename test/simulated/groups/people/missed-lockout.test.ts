@@ -134,11 +134,57 @@ test('a tablet that knows of the lockout refuses the link offline, until it lock
   expect(await world.visit(phone)).toEqual(['tea'])
 })
 
-test('a tablet that is not linked again gives the thief a new group that it joins', async () => {
-  const { world, phone, tablet, saved, open, lockOutFully } = await losing('member')
-  await lockOutFully(await open(saved))
-  const invite = world.newInvite([relayUrl])
-  tablet.add(invite)
-  for (const { person } of [tablet, phone]) await world.settled(person.syncKeyring('always'))
-  expect(phone.records.groups.map(group => group.invite)).toContainEqual(invite)
-})
+const clustersAt = ({ records }: PersonDevice) => records.groups.map(({ invite }) => invite.cluster)
+
+test.for([
+  ['owner', 'granted'],
+  ['member', 'asked for'],
+  ['member', 'granted'],
+  ['viewer', 'asked for'],
+  ['member', 'seen, and lost by the relay']
+] as const)(
+  "a new group stays on the %s's tablet until it is linked again, once the lockout is %s",
+  async ([role, stage]) => {
+    const { world, relay, phone, tablet, saved, open, lockOut, lockOutFully } = await losing(role)
+    const fresh = await open(saved)
+    await (stage === 'asked for' ? lockOut(fresh) : lockOutFully(fresh))
+    if (stage === 'seen, and lost by the relay') {
+      await world.visit(tablet)
+      relay.restart()
+    }
+    const invite = world.newInvite([relayUrl])
+    tablet.add(invite)
+    const sync = async (...devices: PersonDevice[]) => {
+      for (const { person } of devices) await world.settled(person.syncKeyring('always'))
+    }
+    await sync(tablet, phone, tablet, phone)
+    expect(clustersAt(phone)).not.toContain(invite.cluster)
+    expect(clustersAt(tablet)).toContain(invite.cluster)
+
+    await open(await world.settled(fresh.person.deviceLink(page)), tablet)
+    await sync(fresh, phone)
+    expect(clustersAt(fresh)).toContain(invite.cluster)
+    expect(clustersAt(phone)).not.toContain(invite.cluster)
+  }
+)
+
+test.for(['the lockout', 'his removal'])(
+  'a tablet that has forgotten the group keeps its new link from the thief, after %s',
+  async last => {
+    const { world, ada, phone, tablet, saved, open, lockOutFully, remove } = await losing('member')
+    const fresh = await open(saved)
+    await lockOutFully(fresh)
+    if (last === 'his removal') await remove(fresh)
+    await world.visit(tablet)
+    await world.closeAll(1000)
+    await world.settled(tablet.person.markForgotten(tablet.group.id))
+    tablet.records.groups = []
+    tablet.add(ada.group.invite)
+    for (const device of [tablet, phone, tablet, ada]) await world.visit(device)
+    await world.settled(ada.person.replaceLink(ada.group.id))
+    await world.visit(ada, 'news')
+    expect(await world.visit(tablet)).toEqual(['news', 'tea'])
+    await world.visit(phone)
+    expect(await world.visit(phone)).toEqual(['tea'])
+  }
+)
