@@ -121,7 +121,11 @@ class Simulation {
       ? new ShownChecks(this.#cluster, problem => this.#found(problem))
       : undefined
     this.#lastWrites = ShownChecks.isFor(this.#profile)
-      ? new LastWriteChecks(this.#cluster, problem => this.#found(problem))
+      ? new LastWriteChecks(
+          this.#cluster,
+          request => this.#checks.isRepeated(request),
+          problem => this.#found(problem)
+        )
       : undefined
     this.#deletes = this.#createDeleteChecks()
     this.#workload = new Workload(

@@ -8,6 +8,7 @@
  * So a cluster whose contexts are wrong cannot mislead the model too.
  */
 import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
+import { seenWritesMax } from '../../dynamo/core/limits.ts'
 
 /**
  * What a client knows about a write of its own. `'open'` has no answer yet. `'uncertain'` may or
@@ -24,6 +25,8 @@ export interface TrueWrite {
   readonly value: string | undefined
   /** All writes that its client had seen, directly or through others. */
   readonly seen: ReadonlySet<RequestId>
+  /** How many of those its context could name by their request ids. */
+  readonly namesMax: number
   state: WriteState
   /**
    * The peers that have acknowledged the write, each with the virtual time in milliseconds at which
@@ -38,19 +41,22 @@ export class CausalHistory {
 
   /**
    * Records that a client begins a write. `seen` must have the writes that the client has read, and
-   * all that their writers had seen. {@link pastOf} gives such a set.
+   * all that their writers had seen. {@link pastOf} gives such a set. `markers` counts the expiry
+   * markers in the client's context, each of which takes the place of a request id.
    */
   begin(
     request: RequestId,
     key: string,
     value: string | undefined,
-    seen: ReadonlySet<RequestId>
+    seen: ReadonlySet<RequestId>,
+    markers = 0
   ): TrueWrite {
     const write: TrueWrite = {
       request,
       key,
       value,
       seen,
+      namesMax: seenWritesMax - markers,
       state: 'open',
       acknowledgedBy: NOBODY
     }
@@ -88,6 +94,26 @@ export class CausalHistory {
     const all = [...requests]
     const superseded = new Set(this.superseded(all))
     return new Set(all.filter(request => !superseded.has(request)))
+  }
+
+  /**
+   * True if a context may have had no space to name this write by its request id. The write may
+   * then reappear if it is retried, or if a second coordinator has stored it. Either `seenWritesMax`
+   * writes have followed it, or a writer who had seen it could fill its context with later and
+   * concurrent writes.
+   */
+  mayBeUnnamed(request: RequestId): boolean {
+    const write = this.get(request)
+    if (write === undefined) return false
+    const writes = this.of(write.key)
+    const past = this.pastOf([request])
+    return (
+      writes.length - writes.indexOf(write) > seenWritesMax ||
+      writes.some(
+        ({ seen, namesMax }) =>
+          seen.has(request) && [...seen].filter(each => !past.has(each)).length >= namesMax
+      )
+    )
   }
 
   /** Those of `requests` that another of them has seen. */

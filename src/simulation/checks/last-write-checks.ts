@@ -3,9 +3,11 @@
  * writes it at the same owner without having read it, so the two values are siblings. Every reader
  * must take Ben's for the last, even if that owner's clock was set back in between.
  *
- * Three cases are not checked:
+ * Four cases are not checked:
  *
  * - The two writes had different coordinators, so they have no order.
+ * - A second coordinator has stored Ben's write too, and has dated it by its own clock. Readers take
+ *   the earlier of the two times (`withEarliestTime` in `record.ts`).
  * - The owner has since replaced Ada's write. If its clock was set back, a reader that lacks the
  *   replacement may take her write for the latest.
  * - The owner had a restart or a ring change in between, so it may have lost her write.
@@ -14,7 +16,7 @@
  * covered by the last case. A simulation in which a disk fails, is full or gets a flipped bit does
  * not use this class (`ShownChecks.isFor`).
  */
-import { replicaOf, type PeerId } from '../../dynamo/core/identifiers.ts'
+import { replicaOf, type PeerId, type RequestId } from '../../dynamo/core/identifiers.ts'
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
 import type { WholeRecord } from '../../dynamo/core/versions/record.ts'
 import type { ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'
@@ -36,6 +38,7 @@ interface Write {
 
 export class LastWriteChecks {
   readonly #cluster: Cluster
+  readonly #isRepeated: (request: RequestId) => boolean
   readonly #found: (problem: string) => void
   /** Acknowledged writes by dot. */
   readonly #writes = new Map<string, Write>()
@@ -47,8 +50,14 @@ export class LastWriteChecks {
   /** How many ring changes each peer has reported. */
   readonly #rings = new Map<PeerId, number>()
 
-  constructor(cluster: Cluster, found: (problem: string) => void) {
+  /** `isRepeated` tells whether more than one coordinator has written a request. */
+  constructor(
+    cluster: Cluster,
+    isRepeated: (request: RequestId) => boolean,
+    found: (problem: string) => void
+  ) {
     this.#cluster = cluster
+    this.#isRepeated = isRepeated
     this.#found = found
   }
 
@@ -82,14 +91,16 @@ export class LastWriteChecks {
   /** Call when a caller's get has ended. */
   got({ key, peer }: AskedCall, { from }: GetAnswer, record: WholeRecord | undefined): void {
     if (record === undefined || from !== 'owners') return
-    const siblings = record.siblings.map(({ dot, wallTime }) => ({
+    const siblings = record.siblings.map(({ dot, request, wallTime }) => ({
       dot: formatDot(dot),
+      request,
       hybridTime: wallTime
     }))
     for (const first of siblings) {
       for (const second of siblings) {
         if (
           !this.#isBefore(this.#writes.get(first.dot), this.#writes.get(second.dot)) ||
+          this.#isRepeated(second.request) ||
           this.#isReplaced(key, first.dot)
         )
           continue

@@ -36,7 +36,7 @@ import {
   type WholeRecord
 } from '../../dynamo/core/versions/record.ts'
 import { isWhole } from '../../dynamo/core/versions/record-values.ts'
-import { contextActorsMax, seenWritesMax } from '../../dynamo/core/limits.ts'
+import { contextActorsMax } from '../../dynamo/core/limits.ts'
 import type { BatchOperation } from '../../dynamo/protocol/machine/effect.ts'
 import type { Message } from '../../dynamo/protocol/wire/messages.ts'
 import { keyOfRow } from '../../dynamo/protocol/machine/storage-layout.ts'
@@ -122,6 +122,11 @@ export class SafetyChecks {
       this.#dotsByRequest.set(request, [...dots, dot])
       if (dots.length > 0) this.#repeated.add(request)
     }
+  }
+
+  /** True if more than one coordinator has written this request. */
+  isRepeated(request: RequestId): boolean {
+    return this.#repeated.has(request)
   }
 
   /** Call when a batch has become durable at a peer. */
@@ -469,21 +474,11 @@ export class SafetyChecks {
   }
 
   #reportFalseSibling(what: string, request: RequestId): void {
-    if (this.#repeated.has(request) && this.#isLongAgo(request)) this.repeatedShown += 1
+    if (this.isRepeated(request) && this.#history.mayBeUnnamed(request)) this.repeatedShown += 1
     else
       this.#report(
         `${what} a false sibling: ${this.#history.get(request)?.value ?? 'deleted'} (${request}) was seen by the writer of another value shown`
       )
-  }
-
-  /**
-   * Returns true if at least `seenWritesMax` writes of the key have followed this one. A context
-   * names only that many writes by their request ids, so it no longer names this write. The write
-   * may then reappear if it is retried, or if a second coordinator stored it.
-   */
-  #isLongAgo(request: RequestId): boolean {
-    const writes = this.#history.of(this.#history.get(request)?.key ?? '')
-    return writes.length - writes.findIndex(write => write.request === request) > seenWritesMax
   }
 
   #report(text: string): void {

@@ -15,6 +15,7 @@ import { encodeUtf8 } from '../../dynamo/core/bytes/codec.ts'
 import { requestOf, type PeerId, type RequestId } from '../../dynamo/core/identifiers.ts'
 import { simulatedInFlightMax } from '../cluster/peer-dependencies.ts'
 import type { Prng } from '../../dynamo/core/prng.ts'
+import { isExpiryMarker } from '../../dynamo/core/versions/expiry-origins.ts'
 import { nothingSeen, type Seen, type StoredRecord } from '../../dynamo/core/versions/record.ts'
 import type { CausalHistory, TrueWrite } from '../checks/causal-history.ts'
 import type { Cluster } from '../cluster/cluster.ts'
@@ -242,7 +243,8 @@ export class Workload {
       this.#cluster.nextRequest(peer),
       value === undefined ? undefined : encodeUtf8(value)
     )
-    const write = this.#history.begin(request, key, value, known.seen)
+    const markers = known.context.writes.filter(isExpiryMarker).length
+    const write = this.#history.begin(request, key, value, known.seen, markers)
     this.attempt(peer, write, known, quorum, answer => done(answer, write))
   }
 

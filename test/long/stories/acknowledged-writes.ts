@@ -4,7 +4,6 @@
  * seen it wrote the key again.
  */
 import type { PeerId, RequestId } from '../../../src/dynamo/core/identifiers.ts'
-import { seenWritesMax } from '../../../src/dynamo/core/limits.ts'
 import type { StoredRecord } from '../../../src/dynamo/core/versions/record.ts'
 import {
   CausalHistory,
@@ -142,8 +141,7 @@ export class AcknowledgedWrites {
   #checkReplaced(write: TrueWrite): void {
     const writes = this.#history.of(write.key)
     const isRepeated = this.#repeated.has(write.request)
-    // A retried request may come back when more writes followed than a context names.
-    if (isRepeated && writes.length - writes.indexOf(write) > seenWritesMax) return
+    if (isRepeated && this.#history.mayBeUnnamed(write.request)) return
     const replacing = writes.filter(
       ({ state, seen }) => state === 'acknowledged' && seen.has(write.request)
     )

@@ -85,6 +85,26 @@ describe('the safety checks', () => {
     expect(checks.problems).toEqual([expect.stringContaining('a false sibling: one')])
   })
 
+  test.each([
+    { dots: 2, others: 4, markers: 4, problems: 0 },
+    { dots: 2, others: 3, markers: 4, problems: 1 },
+    { dots: 2, others: 4, markers: 3, problems: 1 },
+    { dots: 1, others: 4, markers: 4, problems: 1 }
+  ])(
+    'find $problems false siblings of $dots dots, if a context had $others other values and $markers markers',
+    ({ dots, others, markers, problems }) => {
+      const { history, checks } = setUp()
+      const concurrent = Array.from({ length: others }, (_, index) => request(10 + index))
+      for (const each of concurrent) history.begin(each, 'k', 'concurrent', new Set())
+      history.begin(request(1), 'k', 'one', new Set())
+      history.begin(request(2), 'k', 'two', history.pastOf([request(1), ...concurrent]), markers)
+      for (let counter = 1; counter <= dots; counter++)
+        checks.sawRecord(encodeUtf8('k'), record([counter, 1, 'one']))
+      checks.shown('k', record([1, 1, 'one'], [3, 2, 'two']))
+      expect(checks.problems).toHaveLength(problems)
+    }
+  )
+
   test('find a value that was never written, was written to another key, or was reported as not written', () => {
     const { history, checks } = setUp()
     history.begin(request(1), 'other', 'one', new Set())

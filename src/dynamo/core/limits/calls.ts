@@ -34,7 +34,8 @@ export const supersededWritesMax = 32
 /**
  * Writes that a caller's context lists by request id, in addition to the events it covers. A
  * retried write that is not listed may reappear as a sibling if the next write goes through a peer
- * that missed this many writes. (*wire*)
+ * that missed this many writes. Up to five markers of an expiry count too (`expiry-origins.ts`),
+ * and a read has one for each concurrent value, even if none expires. (*wire*)
  */
 export const seenWritesMax = 8
 /**

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { contextActorsMax, seenWritesMax } from '../../../../src/dynamo/core/limits.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
-import { clusterOf } from '../../../setup/dynamo/cast.ts'
+import { ada, ben, clusterOf } from '../../../setup/dynamo/cast.ts'
 
 const key = 'key'
 
@@ -93,6 +93,20 @@ test.each([3, 4, 5])(
     expect((await cluster.get(first, key)).values).toEqual(['merged'])
   }
 )
+
+test('a merge of four values also replaces the second dot of the oldest, at an owner that lacks the others', async () => {
+  const cluster = await clusterOf(2)
+  cluster.partition([ada], [ben])
+  await cluster.run(6000)
+  const { request } = await cluster.put(ada, key, 'retried', { quorum: 1 })
+  await cluster.put(ben, key, 'retried', { request, quorum: 1 })
+  for (const value of ['a', 'b', 'c']) await cluster.put(ada, key, value, { quorum: 1 })
+  const { context, values } = await cluster.get(ada, key, { quorum: 1 })
+  expect(values).toEqual(['a', 'b', 'c', 'retried'])
+
+  await cluster.put(ben, key, 'merged', { context, quorum: 1 })
+  expect(cluster.copyValues(ben, key)).toEqual(['merged'])
+})
 
 test('a device does not show its own write again when the key has forgotten its writer', async () => {
   const cluster = await clusterOf(2, {
