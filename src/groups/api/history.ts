@@ -163,7 +163,8 @@ export interface SignedHistory<Value> {
   erase(id: string): Promise<void>
   /**
    * Calls `erase` for each entry in the bin, also beyond the `limit` of `bin`. It fails with
-   * `ERR_OPTIONS` if it gets an argument.
+   * `ERR_OPTIONS` if it gets an argument, and with `ERR_RECORD_CORRUPT` if it has erased unreadable
+   * records, or has left some that may be of the bin.
    *
    * @example await groups.history.keep(items).history.emptyBin()
    */

@@ -16,6 +16,14 @@ const batchMax = { items: 32, bytes: 2 ** 20 } as const
 /** An erasure follows an entry back through this many moves. */
 const movesMax = 256
 
+const erasedDamage = (entry: string): string =>
+  `A record of ${entry} was damaged, or could not be decrypted. All that was found is erased. If ` +
+  'the entry was ever moved, erase it under its earlier ids too.'
+const leftDamage =
+  'Some records are damaged, or could not be decrypted, and nothing tells whether their entries ' +
+  'are in the bin. They were left, and the rest of the bin is erased. If you know the ids of ' +
+  'those entries, call erase(id).'
+
 /** Where an entry has been. */
 interface Place {
   readonly list: RecordSource
@@ -24,6 +32,13 @@ interface Place {
   readonly records: Pick<StoredItem, 'key' | 'context'>[]
   /** The records from this id on are those of another entry. */
   until?: string
+}
+
+/** An entry of which no record can be read, so that only the hash of its id is known. */
+export interface NamelessEntry extends Pick<Place, 'records'> {
+  readonly prefix: string
+  /** True if a manifest lists its last record as a delete. Otherwise the entry may exist. */
+  readonly isInBin: boolean
 }
 
 /** Collects writes, and makes them in batches of bounded size. */
@@ -72,8 +87,8 @@ export class Erasure {
   readonly #manifests = new Map<string, RecordSource>()
   /** The items of those records, which need no read to be known as erased. */
   readonly #erased = new Set<string>()
-  /** The first entry with a record that could not be read. */
-  #damaged: string | undefined
+  /** What the caller is told of the records that could not be read. */
+  #damage: string | undefined
 
   constructor(reader: Reader, list: RecordSource) {
     this.#reader = reader
@@ -90,7 +105,7 @@ export class Erasure {
       for await (const { item, claim } of claimsOf(place.list, place.entry)) {
         place.records.push({ key: item.key, context: item.context })
         if (claim === undefined) {
-          this.#damaged ??= entry
+          this.#damage ??= erasedDamage(JSON.stringify(entry))
           continue
         }
         const { body, manifest } = claim
@@ -103,11 +118,20 @@ export class Erasure {
           places.push({ list: list.sourceOf(from.list), entry: from.id, leftMs: at, records: [] })
       }
     }
-    for (const place of places.toReversed()) await this.#eraseAt(place)
+    for (const place of places.toReversed()) await this.#eraseAt(prefixOf(place.entry), place)
   }
 
-  async #eraseAt({ list, entry, records, until = endOf('') }: Place): Promise<void> {
-    const prefix = prefixOf(entry)
+  /** A page that merely lacks a key must not erase the past of entries that exist. */
+  async eraseNameless(list: RecordSource, entry: NamelessEntry): Promise<void> {
+    if (!entry.isInBin) return void (this.#damage = leftDamage)
+    this.#damage ??= erasedDamage('an entry in the bin')
+    await this.#eraseAt(entry.prefix, { list, records: entry.records })
+  }
+
+  async #eraseAt(
+    prefix: string,
+    { list, records, until = endOf('') }: Pick<Place, 'list' | 'records' | 'until'>
+  ): Promise<void> {
     for await (const part of itemsIn(list, recordListOf(list.name, 'part'), { prefix }))
       if (part.key[1] < prefix + until) await this.#delete(part)
     for (const record of records) {
@@ -143,12 +167,7 @@ export class Erasure {
 
   /** Throws if a record was unreadable, since it may have been the only way to an earlier place. */
   mustBeComplete(): void {
-    if (this.#damaged === undefined) return
-    throw new StoreError(
-      'ERR_RECORD_CORRUPT',
-      `A record of ${JSON.stringify(this.#damaged)} was damaged, or could not be decrypted. All ` +
-        'that was found is erased. If the entry was ever moved, erase it under its earlier ids too.'
-    )
+    if (this.#damage !== undefined) throw new StoreError('ERR_RECORD_CORRUPT', this.#damage)
   }
 
   async #areErased(list: RecordSource, items: readonly string[]): Promise<boolean> {

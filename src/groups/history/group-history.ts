@@ -28,7 +28,7 @@ import { peerHistories, recordListOf, type OpenRecord } from '../../store/suppor
 import { OptionReader } from '../../store/support/option-reader.ts'
 import { liveAnswer } from './live-answer.ts'
 import { readBin } from './bin.ts'
-import { Erasure } from './erase.ts'
+import { Erasure, type NamelessEntry } from './erase.ts'
 import { hiddenDeletes } from './hidden-deletes.ts'
 import { readBinLines, readLines, readUnconfirmed } from './queries.ts'
 import { inGroups, Reader } from './reader.ts'
@@ -255,11 +255,17 @@ export class GroupHistory implements GroupHistoryCalls {
     const slice = list.newTimeSlice()
     const eraseAll = async (
       source: RecordSource,
-      entries: Iterable<string> | AsyncIterable<string>
+      entries: Iterable<string> | AsyncIterable<string | NamelessEntry>
     ): Promise<void> => {
       for await (const group of inGroups(entries, erasuresAtOnceMax)) {
         await slice.pauseIfOver()
-        await Promise.all(group.map(entry => erasure.erase(source, entry)))
+        await Promise.all(
+          group.map(entry =>
+            typeof entry === 'string'
+              ? erasure.erase(source, entry)
+              : erasure.eraseNameless(source, entry)
+          )
+        )
       }
     }
     const erasePage = async (source: RecordSource): Promise<number> => {

@@ -4,12 +4,12 @@
  */
 import { recordListOf } from '../../store/support/history-lists.ts'
 import { isDeleted } from './bin.ts'
-import { isErased } from './erase.ts'
+import { isErased, type NamelessEntry } from './erase.ts'
 import { inGroups, type Reader } from './reader.ts'
 import { entryDigits, idDigits } from './record.ts'
 import type { RecordSource } from './recorded-list.ts'
 import type { TimeSlice } from '../../store/engine/runtime/time-slice.ts'
-import { claimsOf, itemsIn } from './stored-items.ts'
+import { claimsOf, itemsIn, type StoredItem } from './stored-items.ts'
 
 /** What the records under one entry's hash tell. */
 interface Past {
@@ -17,28 +17,35 @@ interface Past {
   /** The ids of the last record that may be a delete, and of the last that would end one. */
   deleted: string
   ended: string
+  /** The id of the last unreadable record that a manifest lists as a delete. */
+  listed?: string
+  readonly unreadable: Pick<StoredItem, 'key' | 'context'>[]
 }
 
-/** It reads all records of the list, but only if the bin has something that does not verify. */
+/**
+ * Yields the ids of those entries, or their records if none of them tells the id. It reads all
+ * records of the list, but only if the bin has something that does not verify.
+ */
 export async function* hiddenDeletes(
   reader: Reader,
   list: RecordSource,
   slice: TimeSlice
-): AsyncGenerator<string> {
+): AsyncGenerator<string | NamelessEntry> {
   const pasts = new Map<string, Past>()
   const note = (item: string, kind: 'deleted' | 'ended' | undefined): Past => {
     const [prefix, id] = [item.slice(0, entryDigits), item.slice(-idDigits)]
-    const past = pasts.get(prefix) ?? { deleted: '', ended: '' }
+    const past = pasts.get(prefix) ?? { deleted: '', ended: '', unreadable: [] }
     pasts.set(prefix, past)
     if (kind !== undefined && id > past[kind]) past[kind] = id
     return past
   }
-  let isDamaged = false
+  let hasUnknownDeletes = false
   for await (const item of damageInBin(reader, list, slice)) {
-    isDamaged = true
-    if (item !== undefined) note(item, 'deleted')
+    const past = item === undefined ? undefined : note(item, 'deleted')
+    if (past === undefined) hasUnknownDeletes = true
+    else past.listed = past.deleted
   }
-  if (!isDamaged) return
+  if (!hasUnknownDeletes && pasts.size === 0) return
   for await (const { item, claim } of claimsOf(list)) {
     await slice.pauseIfOver()
     const { entry, type = 'deleted' } = claim?.body ?? {}
@@ -46,10 +53,16 @@ export async function* hiddenDeletes(
       item.key[1],
       type === 'deleted' ? type : type === 'edited' ? undefined : 'ended'
     )
-    if (entry !== undefined) past.entry = entry
+    if (entry === undefined) past.unreadable.push({ key: item.key, context: item.context })
+    else past.entry = entry
   }
-  for (const { entry, deleted, ended } of pasts.values())
-    if (entry !== undefined && deleted > ended && (await isDeleted(list, entry))) yield entry
+  for (const [prefix, { entry, deleted, ended, listed, unreadable }] of pasts) {
+    const isInBin = listed === deleted
+    if (entry !== undefined) {
+      if (deleted > ended && (await isDeleted(list, entry))) yield entry
+    } else if (unreadable.length > 0 && (isInBin || hasUnknownDeletes))
+      yield { prefix, records: unreadable, isInBin }
+  }
 }
 
 /** Yields the item of each delete that does not verify, or `undefined` where that is unknown. */

@@ -72,6 +72,38 @@ test.for(['emptyBin', 'erase'])('%s erases all that it can find behind damage', 
     expect(await outcomeOf(key, true)).toBe('resolved')
 })
 
+async function binWithoutReadableRecord() {
+  const { ada, run, offline } = await family()
+  const { peer, items, past } = await offline(ada)
+  const keysOf = (order: 'time' | 'entry') => run(keysIn(peer, recordListOf('items', order)))
+  await run(items.put('bank', bank))
+  await run(items.delete('bank'))
+  const [manifests, records] = [await keysOf('time'), await keysOf('entry')]
+  await run(items.put('tea', milk))
+  // The record of this living entry is unreadable too, and is no business of the bin.
+  for (const key of await keysOf('entry')) await run(cutShort(peer, key))
+  return { run, peer, past, manifests, records, keysOf }
+}
+
+test('emptying the bin erases a deleted entry that has no readable record, and says so', async () => {
+  const { run, past, records, keysOf } = await binWithoutReadableRecord()
+  await expect(run(past.emptyBin())).rejects.toMatchObject({ code: 'ERR_RECORD_CORRUPT' })
+  const left = await keysOf('entry')
+  expect(left).toHaveLength(1)
+  expect(records).not.toContainEqual(left[0])
+  await run(past.emptyBin())
+})
+
+test('emptying the bin fails if nothing tells whether unreadable records are of the bin', async () => {
+  const { run, peer, past, manifests, keysOf } = await binWithoutReadableRecord()
+  for (const key of manifests) await run(cutShort(peer, key))
+  await expect(run(past.emptyBin())).rejects.toMatchObject({
+    code: 'ERR_RECORD_CORRUPT',
+    message: expect.stringContaining('They were left') as unknown
+  })
+  expect(await keysOf('entry')).toHaveLength(3)
+})
+
 test('emptying the bin finds a delete of 0.10.0 whose copy in the bin is damaged', async () => {
   const { ada, run, offline } = await family()
   const { peer, past, signing } = await offline(ada)
