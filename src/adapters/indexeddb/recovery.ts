@@ -14,7 +14,7 @@
  * - A record is damaged. It is dropped, and a flag named `lost` is stored in the object store
  *   `meta`. Until a later write removes that flag, each recovery reports `hasLostRows`.
  */
-import { valueBytesOf } from '../rows/row-checksum.ts'
+import { valueBytesOf } from '../rows/row-writing.ts'
 import type { LogReader, LogRecord } from './log-reader.ts'
 import { unpack, type PackedRow } from './packed-rows.ts'
 import { reading, resultOf } from './requests.ts'

@@ -29,11 +29,6 @@ export function decodeRow(key: Uint8Array, row: Uint8Array): Uint8Array | undefi
   return stored === checksumOf(key, value) ? value : undefined
 }
 
-/** Length of the value in a stored row. */
-export function valueBytesOf(row: Uint8Array): number {
-  return Math.max(0, row.length - CHECKSUM_BYTES)
-}
-
 export function checksumOf(key: Uint8Array, value: Uint8Array): number {
   return ~crc32c(value, crc32c(key, ~0)) >>> 0
 }

@@ -19,3 +19,8 @@ export function encodeRow(
   row.set(value, CHECKSUM_BYTES)
   return row
 }
+
+/** Length of the value in a stored row. */
+export function valueBytesOf(row: Uint8Array): number {
+  return Math.max(0, row.length - CHECKSUM_BYTES)
+}
