@@ -3,13 +3,15 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { indexOf, searchOf } from '../../../src/entry/indexes.ts'
-import { text, type Peer } from '../../../src/entry/nodejs.ts'
+import { filesystemStorage, text, type Peer } from '../../../src/entry/nodejs.ts'
 import { nodejsPlatform } from '../../../src/platforms/nodejs/platform.ts'
 import { PublicPeer } from '../../../src/store/peer/peer.ts'
 import { loadReunion } from '../../../src/store/peer/collections/reunion.ts'
 import { startPeer as startOn } from '../../../src/store/peer/service/start.ts'
 import { recordListOf } from '../../../src/store/support/history-lists.ts'
+import { utf8 } from '../../../src/store/support/text.ts'
 import { addressOf, startPeer, temporaryFolder } from '../../setup/peers.ts'
+import { rowsOnDisk } from '../../setup/storage/disk-rows.ts'
 import { until } from '../../setup/until.ts'
 
 const member = { replicas: 'all', durable: false } as const
@@ -144,6 +146,14 @@ test('a start deletes the indexes that the last run still owed to an erasure', a
   await until(() => hasErasure(cutOff))
   await cutOff.stop()
   expect(isOnDisk(storage, 'swordfish')).toBe(true)
+  // These are the bytes that 0.11.0 stores, and that every later release must act on.
+  const mark = { key: utf8('merased/1'), value: new Uint8Array(0) }
+  const rows = async () =>
+    (await rowsOnDisk(filesystemStorage(storage))).map(({ key, value }) => ({
+      key: new Uint8Array(key),
+      value: new Uint8Array(value)
+    }))
+  expect(await rows()).toContainEqual(mark)
   await (await visit()).stop()
   expect(isOnDisk(storage, 'swordfish')).toBe(false)
 })
