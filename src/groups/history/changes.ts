@@ -10,7 +10,7 @@ import type { ChangeEvent } from '../../store/peer/service/settle-events.ts'
 import { differenceOf } from '../../store/support/difference.ts'
 import type { WriteCause } from '../../store/support/event-tag.ts'
 import { isSameValue } from '../../store/support/same-value.ts'
-import type { Change } from './record.ts'
+import { prefixOf, type Change } from './record.ts'
 import type { RecordedList } from './recorded-list.ts'
 
 type Siblings = readonly SiblingInfo[]
@@ -19,6 +19,8 @@ type Siblings = readonly SiblingInfo[]
 export interface Unrecorded {
   readonly eventIds: readonly string[]
   readonly entry: string
+  /** What the items of the entry's records begin with. */
+  readonly prefix: string
   /** It is `undefined` if the write has changed no value. */
   readonly change: Change | undefined
   /** Orders the changes that one page makes in one millisecond. */
@@ -46,6 +48,7 @@ export function unrecordedOf(list: RecordedList, event: ChangeEvent, sequence: n
   return {
     eventIds: [id],
     entry,
+    prefix: prefixOf(entry),
     change,
     sequence,
     entryEndMs,

@@ -6,6 +6,7 @@ import { StoreError } from '../../dynamo/core/errors.ts'
 import type { NewItem } from '../../store/peer/service/settle-events.ts'
 import type { TimeSlice } from '../../store/engine/runtime/time-slice.ts'
 import type { Environment } from '../../store/support/environment.ts'
+import { groupedBy } from '../../store/support/grouped-by.ts'
 import { recordListOf, type RecordOrder } from '../../store/support/history-lists.ts'
 import { keyBytes } from '../../store/support/key-input.ts'
 import type { GroupSigning, Signer } from '../people/cards/signing.ts'
@@ -14,7 +15,7 @@ import type { Unrecorded } from './changes.ts'
 import { endRecordsBy } from './erase.ts'
 import { recordsPerManifestMax, signManifest } from './manifest.ts'
 import type { Reader } from './reader.ts'
-import { encodeBody, idOf, partsOf, prefixOf, timeOf, type Change } from './record.ts'
+import { encodeBody, idOf, partsOf, timeOf, type Change } from './record.ts'
 import type { RecordedList } from './recorded-list.ts'
 import { Chains, longFieldsOf } from './splices.ts'
 
@@ -65,7 +66,7 @@ export class RecordWriter {
       await slice.pauseAfterRow(items.reduce((sum, { value }) => sum + value.length + itemBytes, 0))
       return list.settleEvents(eventIds.splice(0), items)
     }
-    for (const each of await inKeyOrder(all, slice)) {
+    for (const each of inKeyOrder(all)) {
       await slice.pauseIfOver()
       const { entry, change, entryEndMs } = each
       const long = change === undefined ? [] : longFieldsOf(change)
@@ -85,7 +86,7 @@ export class RecordWriter {
 
   async #encode(
     list: RecordedList,
-    { entry, sequence, entryEndMs, endsDeletes }: Unrecorded,
+    { entry, prefix, sequence, entryEndMs, endsDeletes }: Unrecorded,
     change: Change,
     long: readonly string[],
     slice: TimeSlice
@@ -104,7 +105,7 @@ export class RecordWriter {
     await slice.pauseAfterRow(encoded.length)
     // A restore sorts after its delete, also if Ada's clock is behind that of Ben, who has deleted.
     const atMs = Math.max(change.at, ...ends.map(id => timeOf(id) + 1))
-    const item = prefixOf(entry) + idOf(atMs, sequence, encoded)
+    const item = prefix + idOf(atMs, sequence, encoded)
     return { entry, item, isDelete: change.type === 'deleted', body: encoded, expiresAt }
   }
 
@@ -163,18 +164,8 @@ export class RecordWriter {
  * with a hash, so in any other order each commit would rewrite pages all over the history. The
  * changes of one entry keep their order.
  */
-async function inKeyOrder(
-  all: readonly Unrecorded[],
-  slice: TimeSlice
-): Promise<readonly Unrecorded[]> {
+function inKeyOrder(all: readonly Unrecorded[]): readonly Unrecorded[] {
   if (all.length <= recordsPerManifestMax) return all
-  const byPrefix = new Map<string, Unrecorded[]>()
-  for (const each of all) {
-    await slice.pauseAfterRow()
-    const prefix = prefixOf(each.entry)
-    const ofEntry = byPrefix.get(prefix) ?? []
-    ofEntry.push(each)
-    byPrefix.set(prefix, ofEntry)
-  }
+  const byPrefix = groupedBy(all, ({ prefix }) => prefix)
   return [...byPrefix.keys()].sort().flatMap(prefix => byPrefix.get(prefix) ?? [])
 }

@@ -3,7 +3,7 @@
  * them: one commit stores the records that the tab has made of them, and deletes their rows. So each
  * event gets one record, whichever tabs try, and wherever a page is closed.
  */
-import { concatBytes, equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
+import { equalBytes } from '../../../dynamo/core/bytes/bytes.ts'
 import { timeoutMsMax } from '../../../dynamo/core/limits.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { isWhole } from '../../../dynamo/core/versions/record-values.ts'
@@ -15,9 +15,9 @@ import { mustBeWritable, type Run } from '../../engine/driver/run.ts'
 import { checkRequestOptions } from '../../engine/input/options.ts'
 import { KeyedMutex } from '../../support/mutex.ts'
 import { pause } from '../../support/pause.ts'
-import { textOf, utf8 } from '../../support/text.ts'
+import { textOf } from '../../support/text.ts'
 import { atMost } from '../../support/wait.ts'
-import { eventRow, eventsPrefix } from '../../sync/outbox/change-events.ts'
+import { eventKey, eventRow } from '../../sync/outbox/change-events.ts'
 import { siblingInfos } from '../../sync/requests/read-results.ts'
 import type { Outbox } from '../../sync/outbox/outbox.ts'
 import type { Requests } from '../../sync/requests/requests.ts'
@@ -68,8 +68,8 @@ export async function readEvents(
     ({ eventTag, key }) => eventTag !== undefined && equalBytes(partsOf(key)?.[0] ?? key, list)
   )
   if (tagged.length > 0) await atMost(clock, options.timeoutMs, peer.outbox.untilSettled(tagged))
-  const prefix = eventsPrefix(list)
-  const range = { prefix, ...(after !== undefined && { after: concatBytes(prefix, utf8(after)) }) }
+  const prefix = eventKey(list, '')
+  const range = { prefix, ...(after !== undefined && { after: eventKey(list, after) }) }
   const siblingsOf = (record: StoredRecord): ChangeEvent['before'] =>
     isWhole(record) ? siblingInfos(record, protocol.members, () => undefined) : undefined
   const events: ChangeEvent[] = []
@@ -102,7 +102,7 @@ export function settleEvents(
   return settling.run(peer, async () => {
     const { storage, options } = peer.run
     mustBeWritable(peer.run)
-    const keys = ids.map(id => concatBytes(eventsPrefix(list), utf8(id)))
+    const keys = ids.map(id => eventKey(list, id))
     if ((await storage.read(keys)).includes(undefined)) return false
     const deletes = keys.map(key => ({ type: 'delete', key }) as const)
     if (first === undefined) return storage.write(deletes).then(() => true)

@@ -7,9 +7,8 @@
  * crash leaves both or neither, and a retry, which gets no new dot, leaves no second event. The row
  * stays until a page has made a signed record of it (`../../peer/service/settle-events.ts`).
  */
-import { concatBytes } from '../../../dynamo/core/bytes/bytes.ts'
-import { Writer } from '../../../dynamo/core/bytes/codec.ts'
-import { pooledCopy } from '../../../dynamo/core/bytes/pooled-bytes.ts'
+import { encodeUtf8, Writer } from '../../../dynamo/core/bytes/codec.ts'
+import { pooledBytes, pooledCopy } from '../../../dynamo/core/bytes/pooled-bytes.ts'
 import { frameBytesMax } from '../../../dynamo/core/limits.ts'
 import { listPrefix, partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
@@ -27,7 +26,6 @@ import {
   text,
   type ValuesOf
 } from '../../../dynamo/protocol/wire/fields.ts'
-import { utf8 } from '../../support/text.ts'
 import type { Provenance } from './entry.ts'
 
 const numberDigits = 14
@@ -52,9 +50,16 @@ function encodeEvent(event: ValuesOf<typeof fields>): Uint8Array {
   return scratch.capacity > scratchBytes ? scratch.take(scratchBytes) : pooledCopy(scratch.view())
 }
 
-/** The row of an event has this prefix and the event's id. Ids sort in the order of the writes. */
-export function eventsPrefix(list: Uint8Array): Uint8Array {
-  return concatBytes(metaKey('change-event/1/'), listPrefix(list))
+const rowsPrefix = metaKey('change-event/1/')
+
+/** Ids sort in the order of the writes. The empty id gives the prefix of all rows of the list. */
+export function eventKey(list: Uint8Array, id: string): Uint8Array {
+  const [head, tail] = [listPrefix(list), encodeUtf8(id)]
+  const key = pooledBytes(rowsPrefix.length + head.length + tail.length)
+  key.set(rowsPrefix)
+  key.set(head, rowsPrefix.length)
+  key.set(tail, rowsPrefix.length + head.length)
+  return key
 }
 
 export class ChangeEvents {
@@ -72,6 +77,6 @@ export class ChangeEvents {
     // The request id keeps two events apart whose numbers are equal since the clock was set back.
     const id = this.#lastNumber.toString(16).padStart(numberDigits, '0') + written.request
     const value = encodeEvent({ item, tag, before, after, isDelete: !written.value })
-    return [{ type: 'put', key: concatBytes(eventsPrefix(list), utf8(id)), value }]
+    return [{ type: 'put', key: eventKey(list, id), value }]
   }
 }
