@@ -47,6 +47,7 @@ import { shortened } from '../../../dynamo/core/versions/put-beginning.ts'
 import type { ExpiryIntent } from '../../../dynamo/core/versions/put-expiry.ts'
 import type { PutResult, SiblingInfo } from '../../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
+import { pause } from '../../support/pause.ts'
 import type { OutboxEntry, Provenance, Write } from '../outbox/entry.ts'
 import type { Outbox } from '../outbox/outbox.ts'
 import { withUndotted } from '../outbox/provisional.ts'
@@ -72,6 +73,9 @@ import { isRepetition, type WriteDependencies, type Writes } from './write.ts'
 
 /** Times that `update` reads and merges again while other writers keep adding siblings. */
 const updateRoundsMax = 8
+/** Making a larger value fills a task, so it is written in the next. */
+const bytesWithoutPauseMax = 256 * 1024
+
 /** All of an update's write but its value. */
 export interface WritePlan extends Provenance {
   readonly seen: Seen
@@ -496,6 +500,10 @@ export class Updates {
       if (!(error instanceof CallerGone) || shown === undefined || draft !== undefined) throw error
       write = this.#asShown(shown, reading.record, plan.requestId)
     }
+    // An edit that is on the screen, or hurried, must reach the disk before its page may end.
+    const isLarge = (write.value?.length ?? 0) > bytesWithoutPauseMax
+    if (isLarge && shown === undefined && !this.#basis.isHurried(key, request))
+      await pause(this.#run.clock, 0)
     // An earlier edit failed while the caller's function ran. The new value contains that edit, so
     // writing it would save what the user has just been told was not saved.
     if (unsent.some(({ stage }) => stage === 'refused' || stage === 'withdrawn'))
