@@ -58,6 +58,7 @@ function expiryIntentOf(steps: readonly Step[]): ExpiryIntent | undefined {
 /** A key of a batch, and its steps in their order. */
 interface KeySteps {
   batchKey: BatchKey
+  readonly mapKey: string
   steps: Step[]
 }
 
@@ -94,11 +95,12 @@ async function collectAndWrite(
     batch.collect(fill)
     return checked
   })
-  const batchKeys = batch.keys
+  const { keySteps } = batch
+  const batchKeys = keySteps.map(({ batchKey }) => batchKey)
   if (batchKeys.length === 0) return { durable: true }
   const report = progressReporter(engineLink, options?.onProgress)
   const keys = batchKeys.map(({ key }) => key)
-  const pending = keys.map(key => new PendingEdit(key))
+  const pending = keySteps.map(({ batchKey, mapKey }) => new PendingEdit(batchKey.key, mapKey))
   // Until `release`, no later edit of these keys builds on what the screen shows. `release(true)`
   // first waits until the screen has the batch, and `release(false)` does not wait. Only the first
   // call counts, so the one in `finally` matters only after a failure.
@@ -170,7 +172,7 @@ class CollectedBatch {
   readonly editor: Editor
   /** The edits of entries that the steps have begun. */
   readonly writers: Writer[] = []
-  readonly #keySteps: KeySteps[] = []
+  readonly keySteps: KeySteps[] = []
   readonly #byName = new Map<string, KeySteps>()
   /** The histories of the lists that the batch writes. */
   readonly #histories = new Map<string, Pick<ListHistory, 'record'> & { tag: string }>()
@@ -182,10 +184,6 @@ class CollectedBatch {
   constructor(dependencies: BatchDependencies) {
     this.dependencies = dependencies
     this.editor = dependencies.editor
-  }
-
-  get keys(): readonly BatchKey[] {
-    return this.#keySteps.map(({ batchKey }) => batchKey)
   }
 
   /** Runs the application's function. */
@@ -232,7 +230,7 @@ class CollectedBatch {
    * tells the format that the write replaces the deleted entry, and is no undo.
    */
   reportDeletesAt(index: number, siblings: Siblings): void {
-    const { steps } = this.#keySteps[index] as KeySteps
+    const { steps } = this.keySteps[index] as KeySteps
     for (const step of steps) {
       if (!step.isDelete || step.format?.noteDelete === undefined) continue
       step.format.noteDelete(siblings)
@@ -245,7 +243,7 @@ class CollectedBatch {
    */
   writeAt(index: number, round: UpdateRound): PlannedWrite | undefined {
     const { siblings } = round
-    const keySteps = this.#keySteps[index] as KeySteps
+    const keySteps = this.keySteps[index] as KeySteps
     const { batchKey } = keySteps
     const write = this.#writeOf(keySteps, round)
     // The steps have run for good, and their formats take more memory than the write.
@@ -354,27 +352,35 @@ class CollectedBatch {
     const { expiresAt, context } = (options ?? {}) as BatchEntryOptions
     const eventTag = this.tagFor(writing)
     const call = { batch: this, writing, id, expiresAt, expiresAtMs, eventTag }
-    if (kind === 'put') return this.#addEntryPut(key, call, valueOrChange, context)
+    const mapKey = toMapKey(key)
+    if (kind === 'put') return this.#addEntryPut(key, mapKey, call, valueOrChange, context)
     this.add(
-      { key, waitPolicy: this.#waitPolicy(kind, key) },
-      kind === 'update' ? new Update(call, valueOrChange as () => unknown) : new Delete(call)
+      { key, waitPolicy: this.#waitPolicy(kind, key, mapKey) },
+      kind === 'update' ? new Update(call, valueOrChange as () => unknown) : new Delete(call),
+      mapKey
     )
   }
 
   /** The value is copied now, because the caller may change it before the key has been read. */
-  #addEntryPut(key: Uint8Array, call: EntryCall, value: unknown, context: unknown): void {
+  #addEntryPut(
+    key: Uint8Array,
+    mapKey: string,
+    call: EntryCall,
+    value: unknown,
+    context: unknown
+  ): void {
     const { collections, edits } = this.dependencies
     const { list, encode } = call.writing
     collections.dropped.notePut(list, call.id, value)
     const batchKey: BatchKey =
       context === undefined
-        ? { key, waitPolicy: edits.isShown(key) ? 'never' : 'if-known' }
+        ? { key, waitPolicy: edits.isShown(key, mapKey) ? 'never' : 'if-known' }
         : { key, context: contextInput(context) }
     if (encode !== undefined) {
       const covered = this.editor.siblingsCovered(entryKey(list, call.id), context)
       const step = new CodecPut(call, value, covered, context !== undefined)
       this.#copiedBytes += step.bytes.length
-      return this.add(batchKey, step)
+      return this.add(batchKey, step, mapKey)
     }
     const json = jsonText(value)
     const step = new DataTypePut(call, value, [], json)
@@ -384,7 +390,7 @@ class CollectedBatch {
     // A data type can store a value in fewer bytes than its JSON has, so only half of those count
     // here. `writeAt` counts the real bytes.
     this.#copiedBytes += json.length / 2
-    this.add(batchKey, step)
+    this.add(batchKey, step, mapKey)
   }
 
   /**
@@ -392,8 +398,8 @@ class CollectedBatch {
    * for the owners. An update of a value that may be stale does wait, or it would undo what others
    * have done since.
    */
-  #waitPolicy(kind: 'update' | 'delete', key: Uint8Array): WaitPolicy {
-    const shown = this.dependencies.edits.shown(key)
+  #waitPolicy(kind: 'update' | 'delete', key: Uint8Array, mapKey: string): WaitPolicy {
+    const shown = this.dependencies.edits.shown(key, mapKey)
     const isUsable = shown !== undefined && (shown.isEditable || kind === 'delete')
     return isUsable && hasValue(shown.siblings) ? 'never' : 'always'
   }
@@ -433,14 +439,13 @@ class CollectedBatch {
     }
   }
 
-  add(batchKey: BatchKey, step: Step): void {
+  add(batchKey: BatchKey, step: Step, mapKey = toMapKey(batchKey.key)): void {
     this.#steps++
-    const name = toMapKey(batchKey.key)
-    const existing = this.#byName.get(name)
+    const existing = this.#byName.get(mapKey)
     if (existing === undefined) {
-      const edit = { batchKey, steps: [step] }
-      this.#keySteps.push(edit)
-      this.#byName.set(name, edit)
+      const edit = { batchKey, mapKey, steps: [step] }
+      this.keySteps.push(edit)
+      this.#byName.set(mapKey, edit)
       return
     }
     const hasContext = 'context' in batchKey || 'context' in existing.batchKey

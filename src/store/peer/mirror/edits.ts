@@ -46,6 +46,9 @@ type Siblings = readonly SiblingInfo[]
  */
 type RemovesToo = (other: PendingEdit, isEarlier: boolean) => boolean
 
+/** A caller that has the key as a string passes that too. */
+type MirrorsOf = (key: Uint8Array, mapKey?: string) => readonly (readonly [Mirror, name: string])[]
+
 /** What a live value shows of an entry. */
 export interface ShownEntry {
   readonly siblings: Siblings
@@ -80,6 +83,8 @@ const nowhere: ReadonlySet<Mirror> = new Set()
 
 export class PendingEdit {
   readonly key: Uint8Array
+  /** The key as a string (`toMapKey`). */
+  readonly mapKey: string
   /** The entry as it is shown after this edit; `undefined` while that is not known. */
   item: ViewItem | undefined
   /** False until `item` is what the edit writes. No later edit may build on it before. */
@@ -118,8 +123,9 @@ export class PendingEdit {
   arrivedIn: ReadonlySet<Mirror> = nowhere
   #request: string | undefined
 
-  constructor(key: Uint8Array) {
+  constructor(key: Uint8Array, mapKey: string = toMapKey(key)) {
     this.key = key
+    this.mapKey = mapKey
   }
 
   setResult(siblings: Siblings, isFinal: boolean): void {
@@ -146,17 +152,17 @@ export class PendingEdit {
 export class PendingEdits {
   /** The edits of each key, in the order of their calls. */
   readonly #queues = new Map<string, PendingEdit[]>()
-  readonly #mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]
+  readonly #mirrorsOf: MirrorsOf
 
-  constructor(mirrorsOf: (key: Uint8Array) => readonly (readonly [Mirror, name: string])[]) {
+  constructor(mirrorsOf: MirrorsOf) {
     this.#mirrorsOf = mirrorsOf
   }
 
   /** What this tab's live values show of a key; `undefined` if none of them would show it. */
-  shown(key: Uint8Array): ShownEntry | undefined {
-    if (!this.isShown(key)) return undefined
-    const queue = this.#queues.get(toMapKey(key)) ?? []
-    const all = this.#mirrorsOf(key)
+  shown(key: Uint8Array, mapKey: string = toMapKey(key)): ShownEntry | undefined {
+    if (!this.isShown(key, mapKey)) return undefined
+    const queue = this.#queues.get(mapKey) ?? []
+    const all = this.#mirrorsOf(key, mapKey)
       .filter(([mirror]) => showsEdits(mirror))
       .map(([mirror, name]) => {
         const entry = shownIn(mirror, name, overlayOf(mirror, queue))
@@ -213,8 +219,8 @@ export class PendingEdits {
   }
 
   /** True if {@link shown} has an answer. */
-  isShown(key: Uint8Array): boolean {
-    return this.#mirrorsOf(key).some(([mirror]) => showsEdits(mirror))
+  isShown(key: Uint8Array, mapKey: string): boolean {
+    return this.#mirrorsOf(key, mapKey).some(([mirror]) => showsEdits(mirror))
   }
 
   /** What is shown in place of a mirror's item, if anything. */
@@ -253,7 +259,7 @@ export class PendingEdits {
     for (const edit of edits) this.#add(edit)
     const release = async (isWritten: boolean): Promise<void> => {
       const mirrors = new Set(
-        edits.flatMap(({ key }) => this.#mirrorsOf(key).map(([mirror]) => mirror))
+        edits.flatMap(({ key, mapKey }) => this.#mirrorsOf(key, mapKey).map(([mirror]) => mirror))
       )
       if (isWritten) await Promise.all(Array.from(mirrors, mirror => mirror.readersCaughtUp()))
       for (const edit of edits) this.#dequeue(edit, () => false)
@@ -324,7 +330,7 @@ export class PendingEdits {
   }
 
   #add(edit: PendingEdit): void {
-    const key = toMapKey(edit.key)
+    const key = edit.mapKey
     this.#queues.set(key, this.#queues.get(key)?.concat(edit) ?? [edit])
   }
 
@@ -334,7 +340,7 @@ export class PendingEdits {
   }
 
   #dequeue(edit: PendingEdit, removesToo: RemovesToo): void {
-    const key = toMapKey(edit.key)
+    const key = edit.mapKey
     const queue = this.#queues.get(key) ?? []
     const at = queue.indexOf(edit)
     const left = queue.filter((each, index) => each !== edit && !removesToo(each, index < at))

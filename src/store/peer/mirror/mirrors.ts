@@ -7,7 +7,7 @@
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import { isStoreError, type StoreError } from '../../../dynamo/core/errors.ts'
-import { listNameOf, prefixName } from '../../../dynamo/core/ring/two-part-key.ts'
+import { prefixBytesOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { abortable } from '../../engine/runtime/iterators.ts'
 import type { EngineLink } from '../service/engine-link.ts'
 import { PendingEdits } from './edits.ts'
@@ -31,7 +31,7 @@ export interface LiveListener<Row, Fault> {
 }
 
 export class Mirrors {
-  readonly edits = new PendingEdits(key => this.#mirrorsOf(key))
+  readonly edits = new PendingEdits((key, whole) => this.#mirrorsOf(key, whole))
   readonly #engineLink: EngineLink
   /**
    * The mirrors, by the key prefix of their subjects: that of a list, or the whole of a single key.
@@ -217,18 +217,14 @@ export class Mirrors {
    * key without the mirror's prefix. The mirrors of the key's list come before those of the single
    * key, because they hear of a change first.
    */
-  #mirrorsOf(key: Uint8Array): readonly (readonly [Mirror, name: string])[] {
-    if (this.#mirrors.size === 0) return []
-    const whole = toMapKey(key)
-    const list = listNameOf(whole)
-    const prefixes = list === undefined ? [whole] : [prefixName(list), whole]
+  #mirrorsOf(key: Uint8Array, whole = toMapKey(key)): readonly (readonly [Mirror, name: string])[] {
+    const ofList = this.#mirrors.get(whole.slice(0, prefixBytesOf(key))) ?? []
     // A batch asks for 10,000 keys in one step, and `flatMap` takes several times as long.
     const found: [Mirror, string][] = []
-    for (const prefix of prefixes)
-      for (const mirror of this.#mirrors.get(prefix) ?? []) {
-        const name = nameIn(mirror.subject, whole)
-        if (name !== undefined) found.push([mirror, name])
-      }
+    for (const mirror of ofList.concat(this.#mirrors.get(whole) ?? [])) {
+      const name = nameIn(mirror.subject, whole)
+      if (name !== undefined) found.push([mirror, name])
+    }
     return found
   }
 }

@@ -18,7 +18,7 @@ import type { Lifecycle } from './lifecycle.ts'
  */
 export function groupOf({ run, outbox, sync, mailboxes }: Lifecycle, isSaving = false): GroupState {
   const { waiting, refused } = outbox.entries.at
-  const unsent = Number(isSaving) + sync.underWay().length + waiting.size + refused.size
+  const unsent = Number(isSaving) + sync.countUnderWay + waiting.size + refused.size
   return {
     isKnown: true,
     online: run.protocol.onlineMembers,

@@ -122,9 +122,7 @@ export class LastDelivery {
    */
   #left(): number {
     const { run, sync } = this.#peer
-    return this.#isLone
-      ? 0
-      : this.#count().unsent + sync.underWay().length + partitionsUnderWay(run)
+    return this.#isLone ? 0 : this.#count().unsent + sync.countUnderWay + partitionsUnderWay(run)
   }
 
   #count(): Loss {

@@ -181,6 +181,12 @@ export class SyncStates {
     return [...this.#savingWrites().map(({ name }) => name), ...[...this.#clears.keys()].flat()]
   }
 
+  /** The length of {@link underWay}, which costs nothing for each key of a batch. */
+  get countUnderWay(): number {
+    const calls = [...this.#saving.values(), ...this.#clears.keys()]
+    return calls.reduce((count, { length }) => count + length, 0)
+  }
+
   /** Returns a function that is true until all calls that are under way now have ended. */
   stillUnderWay(): () => boolean {
     const last = this.#lastCall

@@ -10,6 +10,8 @@ import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { StoreError } from '../../../dynamo/core/errors.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import { aborted } from '../../engine/driver/calls.ts'
+import { writesPerStep } from '../../engine/runtime/batch-steps.ts'
+import { pause } from '../../support/pause.ts'
 
 /** Limits on the wait for a lock. */
 export interface WaitLimits {
@@ -32,7 +34,9 @@ type Queue = Map<() => void, (error: StoreError) => void>
 export class KeyLocks {
   readonly #clock: Clock
   /** Updates that wait for each busy key, in order. A key has no queue until one waits. */
-  readonly #queues = new Map<string, Queue | undefined>()
+  readonly #queuesSoFar = new Map<string, Queue | undefined>()
+  /** Queues the last {@link runAll} for its keys, if that has not happened yet. */
+  #joinQueues: (() => void) | undefined
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -75,7 +79,8 @@ export class KeyLocks {
 
   /**
    * Like {@link run}, with the locks of all these keys. It queues for all of them in one step, so
-   * two such calls cannot deadlock. `action` gets the function that releases the locks.
+   * two such calls cannot deadlock. `action` gets the function that releases the locks. A large batch's
+   * function has filled its task, so that step waits for the next, or for the next use of a lock.
    */
   async runAll<Result>(
     keys: readonly Uint8Array[],
@@ -83,7 +88,6 @@ export class KeyLocks {
     action: (release: () => void) => Promise<Result>
   ): Promise<Result> {
     const held: string[] = []
-    const waits: Promise<void>[] = []
     let isOver = false
     const release = (): void => {
       isOver = true
@@ -94,13 +98,23 @@ export class KeyLocks {
       if (isOver) this.#release(mapKey)
       else held.push(mapKey)
     }
-    for (const mapKey of keys.map(toMapKey)) {
-      const waiting = this.#acquire(mapKey, limits)
-      if (waiting === undefined) hold(mapKey)
-      else waits.push(waiting.then(() => hold(mapKey)))
+    let granting: Promise<unknown> | undefined
+    this.#queues()
+    this.#joinQueues = () => {
+      const waits: Promise<void>[] = []
+      for (const mapKey of keys.map(toMapKey)) {
+        const waiting = this.#acquire(mapKey, limits)
+        if (waiting === undefined) hold(mapKey)
+        else waits.push(waiting.then(() => hold(mapKey)))
+      }
+      if (waits.length > 0) granting = Promise.all(waits)
+      // A wait may fail during the pause below.
+      granting?.catch(() => undefined)
     }
+    if (keys.length > writesPerStep) await pause(this.#clock, 0)
+    this.#queues()
     try {
-      if (waits.length > 0) await Promise.all(waits)
+      if (granting !== undefined) await granting
       return await action(release)
     } finally {
       release()
@@ -109,7 +123,8 @@ export class KeyLocks {
 
   /** True while an update of the key would have to wait. */
   isLocked(key: Uint8Array): boolean {
-    return this.#queues.size > 0 && this.#queues.has(toMapKey(key))
+    const queues = this.#queues()
+    return queues.size > 0 && queues.has(toMapKey(key))
   }
 
   /**
@@ -117,7 +132,7 @@ export class KeyLocks {
    * Another key's waiter may be older. Returns false if no update waits.
    */
   refuseOldest(error: StoreError): boolean {
-    for (const queue of this.#queues.values()) {
+    for (const queue of this.#queues().values()) {
       const [refuse] = queue?.values() ?? []
       refuse?.(error)
       if (refuse !== undefined) return true
@@ -125,11 +140,20 @@ export class KeyLocks {
     return false
   }
 
+  /** Every use of the queues begins here, so that nobody can overtake a batch that joins late. */
+  #queues(): Map<string, Queue | undefined> {
+    const join = this.#joinQueues
+    this.#joinQueues = undefined
+    join?.()
+    return this.#queuesSoFar
+  }
+
   /** Acquires the lock of a key at once, or returns the wait for it. */
   #acquire(mapKey: string, limits: WaitLimits): Promise<void> | undefined {
-    if (!this.#queues.has(mapKey)) return void this.#queues.set(mapKey, undefined)
-    const queue: Queue = this.#queues.get(mapKey) ?? new Map()
-    this.#queues.set(mapKey, queue)
+    const queues = this.#queues()
+    if (!queues.has(mapKey)) return void queues.set(mapKey, undefined)
+    const queue: Queue = queues.get(mapKey) ?? new Map()
+    queues.set(mapKey, queue)
     return this.#waitIn(queue, limits)
   }
 
@@ -157,9 +181,10 @@ export class KeyLocks {
   }
 
   #release(mapKey: string): void {
-    const queue = this.#queues.get(mapKey)
+    const queues = this.#queues()
+    const queue = queues.get(mapKey)
     const [next] = queue?.keys() ?? []
-    if (next === undefined) this.#queues.delete(mapKey)
+    if (next === undefined) queues.delete(mapKey)
     else queue?.delete(next)
     next?.()
   }
