@@ -47,6 +47,7 @@ interface EncodedRecord {
 export class RecordWriter {
   readonly #reader: Reader
   readonly #dependencies: WriterDependencies
+  #unusedSalts: Uint8Array = new Uint8Array(0)
   #lastSigner: { readonly reading: Promise<Signer | undefined>; readonly atMs: number } | undefined
 
   constructor(reader: Reader, dependencies: WriterDependencies) {
@@ -99,7 +100,7 @@ export class RecordWriter {
         ? await new Chains(this.#reader, list).spliced(change, long, [leastMs, mostMs])
         : { body: change, expiresAt: mostMs }
     const ends = endsDeletes ? await unendedDeletes(this.#reader, list, entry) : []
-    const salt = this.#dependencies.environment.randomBytes(saltBytes)
+    const salt = this.#newSalt()
     const encoded = encodeBody(ends.length === 0 ? body : { ...body, ends }, salt)
     // The hash of a large record fills a task by itself.
     await slice.pauseAfterRow(encoded.length)
@@ -148,6 +149,17 @@ export class RecordWriter {
       warn('a record of the history cannot be written', error)
       return []
     }
+  }
+
+  /** Asking the platform costs the same for the salts of a whole manifest as for one. */
+  #newSalt(): Uint8Array {
+    if (this.#unusedSalts.length === 0)
+      this.#unusedSalts = this.#dependencies.environment.randomBytes(
+        saltBytes * recordsPerManifestMax
+      )
+    const salt = this.#unusedSalts.subarray(0, saltBytes)
+    this.#unusedSalts = this.#unusedSalts.subarray(saltBytes)
+    return salt
   }
 
   #signer(): Promise<Signer | undefined> {

@@ -10,11 +10,11 @@ const HEX_CHARACTERS: readonly number[] = Array.from('0123456789abcdef', digit =
   digit.charCodeAt(0)
 )
 /**
- * Reusable arrays of character codes, one for each length up to 96. `String.fromCharCode` turns
+ * Reusable arrays of character codes, one for each length up to 128. `String.fromCharCode` turns
  * such an array into a flat string at once. A string that is built by concatenation would be a
  * rope, which V8 must flatten before it can serve as a map's key.
  */
-const codeLists: readonly number[][] = Array.from({ length: 97 }, (_, length) =>
+const codeLists: readonly number[][] = Array.from({ length: 129 }, (_, length) =>
   Array.from({ length }, () => 0)
 )
 /** Number of call arguments that every engine accepts. */
