@@ -384,7 +384,9 @@ export class CachedCopies {
     let before: WholeRecord | undefined
     do {
       indexed = this.#index.get(mapKey)
-      before = this.mayHave(key) ? await this.find(key) : undefined
+      // A put of a new entry has just cached its absence, which need not be read back.
+      before =
+        this.mayHave(key) && indexed?.content !== 'absence' ? await this.find(key) : undefined
       // Retry if the copy changed during the read.
     } while (this.#index.get(mapKey) !== indexed)
     const isUnread = isOwnWrite && !this.#index.isRead(mapKey)
