@@ -22,6 +22,8 @@ const entry = async <Module>(name: string) =>
   (await import(pathToFileURL(built(`entry/${name}.js`)).href)) as Module
 const cluster = 'bulk'
 const httpInFlight = 32
+/** A batch takes at most 10,000 writes and 32 MiB. */
+const batchEntries = job.bytes > 1000 ? 500 : 5000
 const never = new AbortController().signal
 let peers = 0
 
@@ -44,9 +46,13 @@ async function sumOver(work: (scope: string) => Promise<number>): Promise<number
 }
 
 async function write(peer: Peer): Promise<number> {
-  await peer.batch(batch => {
-    for (const { scope, id, value } of rows()) batch.put(listOf(peer, scope), id, value)
-  })
+  const all = rows()
+  for (let from = 0; from < job.entries; from += batchEntries) {
+    const next = Array.from({ length: batchEntries }).flatMap(() => all.next().value ?? [])
+    await peer.batch(batch => {
+      for (const { scope, id, value } of next) batch.put(listOf(peer, scope), id, value)
+    })
+  }
   await peer.sent()
   return job.entries
 }
