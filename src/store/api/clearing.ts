@@ -1,8 +1,17 @@
 /** Deleting a whole list or collection. */
 import type { Source, WriteOptions } from './requests.ts'
 
-/** These apply to each of the reads and deletes that it takes. */
-export type ClearOptions = Pick<WriteOptions, 'w' | 'timeoutMs' | 'retryOnOverload' | 'signal'>
+/** The timeout and the quorum apply to each of the reads and deletes that it takes. */
+export interface ClearOptions extends Pick<
+  WriteOptions,
+  'w' | 'timeoutMs' | 'retryOnOverload' | 'signal'
+> {
+  /**
+   * Is called after each page of items, with the number that are deleted so far. A list's length is
+   * not known before its end. After an abort by `signal`, those items stay deleted.
+   */
+  readonly onProgress?: ((deleted: number) => void) | undefined
+}
 
 export interface ClearCollectionOptions extends ClearOptions {
   /**

@@ -14,7 +14,8 @@ import type { ExpiryIntent } from '../../../dynamo/core/versions/put-expiry.ts'
 import { contextInput, keyBytes, mustFit, valueBytes } from '../../support/key-input.ts'
 import { namedKey } from '../../support/key-names.ts'
 import { OptionReader } from '../../support/option-reader.ts'
-import { kindOf, reasonOf } from '../../support/text.ts'
+import { kindOf } from '../../support/text.ts'
+import { progressReporter } from './progress-reporter.ts'
 import type { Batch, BatchEntryOptions, BatchOptions, BatchResult } from '../../api/batch.ts'
 import type { SiblingInfo, UpdateChange } from '../../api/requests.ts'
 import { checkRequestOptions } from '../../engine/input/options.ts'
@@ -144,24 +145,6 @@ async function collectAndWrite(
     return result
   } finally {
     void release(false)
-  }
-}
-
-/**
- * A new leader begins a batch again, and its share must not fall then. An error of the app's
- * listener is only logged, because it must not change what is written.
- */
-function progressReporter(
-  { options }: EngineLink,
-  onProgress: BatchOptions['onProgress']
-): (share: number) => void {
-  let reported = 0
-  return share => {
-    try {
-      if (share > reported) onProgress?.((reported = share))
-    } catch (error) {
-      options.logger.warn('onProgress has thrown', { reason: reasonOf(error) })
-    }
   }
 }
 

@@ -12,6 +12,9 @@ import { OptionReader } from '../../support/option-reader.ts'
 import { checkRequestOptions, waitOptions } from '../../engine/input/options.ts'
 import type { ClearedPage, OnPage } from '../service/clear.ts'
 import type { EngineLink } from '../service/engine-link.ts'
+import { progressReporter } from './progress-reporter.ts'
+
+const clearOptions = ['w', 'onProgress', ...waitOptions]
 
 export class Clearings {
   readonly #engineLink: EngineLink
@@ -26,7 +29,7 @@ export class Clearings {
   }
 
   async deleteList(list: KeyPart, options: ClearOptions | undefined): Promise<ClearResult> {
-    new OptionReader('deleteList options', options, ['w', ...waitOptions]).finish()
+    new OptionReader('deleteList options', options, clearOptions).finish()
     return this.#clear([list], { ...options })
   }
 
@@ -40,7 +43,7 @@ export class Clearings {
     options: ClearCollectionOptions | undefined,
     onPage?: OnPage
   ): Promise<ClearResult> {
-    const reader = new OptionReader('clear options', options, ['groups', 'w', ...waitOptions])
+    const reader = new OptionReader('clear options', options, ['groups', ...clearOptions])
     if (!Array.isArray(reader.get('groups') ?? []))
       reader.problem('ERR_OPTIONS', 'groups must be an array of names')
     reader.finish()
@@ -68,16 +71,25 @@ export class Clearings {
     )
   }
 
-  #clear(given: readonly KeyPart[], options: ClearOptions, onPage?: OnPage): Promise<ClearResult> {
+  async #clear(
+    given: readonly KeyPart[],
+    { onProgress, ...options }: ClearOptions,
+    onPage?: OnPage
+  ): Promise<ClearResult> {
     const lists = given.map(partBytes)
     this.#engineLink.mustRun()
     const request = checkRequestOptions(this.#engineLink.options, 'delete', options)
-    const back = async (page: ClearedPage): Promise<void> => onPage?.(page)
-    return this.#enqueue(lists.map(toMapKey), () =>
-      onPage === undefined
-        ? this.#engineLink.call('clear', request, lists, request)
-        : this.#engineLink.call('clear', { signal: request.signal, back }, lists, request, true)
+    const report = progressReporter(this.#engineLink, onProgress)
+    const back = async (page: ClearedPage): Promise<void> => {
+      onPage?.(page)
+      report(page.deleted)
+    }
+    const showsPages = (onPage ?? onProgress) !== undefined
+    const result = await this.#enqueue(lists.map(toMapKey), () =>
+      this.#engineLink.call('clear', { signal: request.signal, back }, lists, request, showsPages)
     )
+    report(result.deleted)
+    return result
   }
 
   /** Takes a step after all that is queued for these lists, or at once. */

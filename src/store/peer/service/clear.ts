@@ -23,6 +23,8 @@ const pageItems = 256
 /** The items that are deleted next, and the index of their list among those of the call. */
 export interface ClearedPage {
   readonly listIndex: number
+  /** How many items the call has deleted before this page. */
+  readonly deleted: number
   readonly items: readonly Pick<RangeEntry, 'itemText' | 'siblings'>[]
 }
 
@@ -69,9 +71,10 @@ export async function clearLists(
     }
   }
   /** All deletes end before an error is thrown, so that none runs on behind the failure. */
-  const deleteAll = async ({ entries }: RangeResult, onDeleted?: () => void): Promise<void> => {
+  const deleteAll = async ({ entries }: RangeResult, onDeleted: () => void): Promise<void> => {
     const deletes = entries.map(async ({ key, context }) => {
-      if ((await peer.requests.delete(key, context, request)).existed) onDeleted?.()
+      await peer.requests.put(key, context, undefined, request)
+      onDeleted()
     })
     await Promise.allSettled(deletes)
     await Promise.all(deletes)
@@ -116,6 +119,7 @@ export async function clearLists(
           await deduplication.begin(call)
         onPage?.({
           listIndex: lists.indexOf(list),
+          deleted,
           items: page.entries.map(({ itemText, siblings }) => ({ itemText, siblings }))
         })
         for (const { key } of page.entries.filter(isDocument)) await deleteLog(key)

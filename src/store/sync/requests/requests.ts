@@ -136,22 +136,22 @@ export class Requests {
     }
   }
 
+  /** Without a `value`, this is a delete by a caller who has just read the key, and needs no read. */
   async put(
     key: Uint8Array,
     context: ContextToken,
-    value: Uint8Array,
+    value: Uint8Array | undefined,
     request: CheckedRequestOptions
   ): Promise<PutResult> {
     const call = this.#sync.began([key])
     let isAdmitted = false
     try {
       this.#admitWrite(request)
-      const seen = seenForPut(
-        this.#run,
-        openContext(this.#run.seal, key, context),
-        request.expiresAtMs ?? 0,
-        expiryIntentOf(request, 'none')
-      )
+      const read = openContext(this.#run.seal, key, context)
+      const seen =
+        value === undefined
+          ? read
+          : seenForPut(this.#run, read, request.expiresAtMs ?? 0, expiryIntentOf(request, 'none'))
       this.#run.calls.began()
       isAdmitted = true
       // A plain put reads nothing, and so usually needs no lock. It takes the lock if another call

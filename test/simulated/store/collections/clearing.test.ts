@@ -27,6 +27,39 @@ test('one call deletes a list of several pages, and no other', async () => {
   })
 })
 
+test.each(['a server', 'a device'])(
+  'at %s, a clear reads only pages, tells its progress, and can be cancelled',
+  async where => {
+    const cluster = await clusterOf(3)
+    const clearer = where === 'a server' ? ben : await addTab(cluster, 0)
+    await cluster.ask(ada, peer => fill(peer, 'chat', 900))
+    let keyReads = 0
+    cluster.observer = {
+      sent: (from, _to, message) => {
+        const isOfKeys =
+          message.type === 'fetch' || (message.type === 'fetch-range' && message.items?.length)
+        if (from === clearer && isOfKeys) keyReads++
+      }
+    }
+    const stop = new AbortController()
+    await expect(
+      cluster.ask(clearer, peer =>
+        peer.deleteList('chat', { onProgress: () => stop.abort(), signal: stop.signal })
+      )
+    ).rejects.toMatchObject({ code: 'ERR_ABORTED', outcome: 'indeterminate' })
+    await cluster.run(5000)
+    const left = (await cluster.ask(ada, peer => itemsOf(peer, 'chat'))).length
+    expect([900 - 256, 900 - 512]).toContain(left)
+
+    const counts: number[] = []
+    const onProgress = (deleted: number) => void counts.push(deleted)
+    await cluster.ask(clearer, peer => peer.deleteList('chat', { onProgress }))
+    expect(counts).toEqual([256, 512].filter(count => count < left).concat(left))
+    expect(await cluster.ask(ada, peer => itemsOf(peer, 'chat'))).toEqual([])
+    expect(keyReads).toBe(0)
+  }
+)
+
 test('a collection is cleared with the groups that are named, and bad options delete nothing', async () => {
   const cluster = await clusterOf(3)
   await cluster.ask(ada, async peer => {
