@@ -105,7 +105,7 @@ const ways: Record<Job['way'], () => Promise<void>> = {
     const mailboxes = join(job.folder, 'relay')
     const relay = await startRelay({ port: 0, host: '127.0.0.1', mailboxes })
     const invite = dynamesh.createInvite({ relays: relay.url })
-    const founder = await peerWith(invite)
+    const founder = await peerWith({ ...invite, founder: true })
     const inMailbox = async (peer: Peer, work: Promise<number>): Promise<number> => {
       const handled = await work
       await until(peer.group(), ({ isInMailbox }) => isInMailbox === true, never)
@@ -116,7 +116,7 @@ const ways: Record<Job['way'], () => Promise<void>> = {
     let newcomer = founder
     await timed('read', async () => {
       newcomer = await peerWith({ ...invite, invited: true })
-      await until(newcomer.group(), ({ isKnown }) => isKnown, never)
+      await until(newcomer.group(), ({ firstSync }) => firstSync === 'complete', never)
       return read(newcomer)
     })
     await timed('clear', () => inMailbox(newcomer, clear(newcomer)))
