@@ -13,16 +13,15 @@
  * - A *retry id*, which is a name with a fixed suffix in place of the CRC. It stands for that name
  *   whatever the value is, so the library can make one before it knows the value.
  */
-import { wordOfHex } from './bytes/bytes.ts'
-import { wordAsHex } from './bytes/bytes.ts'
-import { requestOf, withoutValue, type RequestId } from './identifiers.ts'
+import { wordAsHex, wordOfHex } from './bytes/bytes.ts'
+import { withoutValue, type RequestId } from './identifiers.ts'
 import { mix } from './ring/token.ts'
 
 /**
  * The suffix of a retry id. It is an arbitrary number, which a caller's counter or clock is
  * unlikely to produce.
  */
-const retrySuffix = 'd1a3e5c7'
+export const retrySuffix = 'd1a3e5c7'
 
 /** The retry id of a write that has this stored id. */
 export function retryIdOf(stored: RequestId): RequestId {
@@ -32,10 +31,6 @@ export function retryIdOf(stored: RequestId): RequestId {
 /** The retry id of the write with this number, of a peer with this replica id. */
 export function numberedRequest(replica: string, number: number): RequestId {
   return `${replica}${wordAsHex(number)}${retrySuffix}` as RequestId
-}
-
-export function isRetryId(id: string): boolean {
-  return id.endsWith(retrySuffix)
 }
 
 /**
@@ -50,14 +45,4 @@ export function isRetryId(id: string): boolean {
 export function folded(id: string): RequestId {
   const last = wordOfHex(id, 24) ^ wordOfHex(retrySuffix, 0)
   return numberedRequest(id.slice(0, 16), (wordOfHex(id, 16) ^ mix(last)) >>> 0)
-}
-
-/** The stored id of the write of `value`, or of the delete, for which a caller gave `id`. */
-export function storedRequest(id: RequestId, value: Uint8Array | undefined): RequestId {
-  const unfolded = requestOf(id, value)
-  // `requestOf` overwrites the last 8 digits with the value's CRC. If that changes nothing, `id` is
-  // a stored id already. For a delete those digits are all 0, as they may be in any caller's id, so
-  // there the test proves nothing.
-  const isStoredId = unfolded === id && value !== undefined
-  return isStoredId || isRetryId(id) ? unfolded : requestOf(folded(id), value)
 }

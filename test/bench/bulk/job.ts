@@ -1,4 +1,5 @@
 /** One row of the benchmark `bulk`: its data, and the timing of its steps. */
+import { randomBytes } from 'node:crypto'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { Session } from 'node:inspector/promises'
 import { join } from 'node:path'
@@ -22,8 +23,8 @@ export const scopes = Array.from({ length: job.lists }, (_, list) => `list${list
 /** The entries, dealt out over the lists. Their notes do not compress. */
 export function* rows() {
   for (let amount = 0; amount < job.entries; amount++) {
-    const random = crypto.getRandomValues(new Uint8Array(((job.bytes - 60) * 3) / 4))
-    const value = { title: `Item ${amount}`, note: random.toBase64(), amount, done: false }
+    const random = randomBytes(((job.bytes - 60) * 3) / 4)
+    const value = { title: `Item ${amount}`, note: random.toString('base64'), amount, done: false }
     yield { scope: scopes[amount % job.lists] as string, id: crypto.randomUUID(), value }
   }
 }

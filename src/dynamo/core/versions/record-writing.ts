@@ -3,7 +3,8 @@ import { Writer } from '../bytes/codec.ts'
 import { writeContext, writeDot } from './context-codec.ts'
 import { StoreError } from '../errors.ts'
 import { valueBytesMax } from '../limits.ts'
-import { bytesAtHand, type Sibling, type StoredRecord } from './record.ts'
+import { type Sibling, type StoredRecord } from './record.ts'
+import { bytesAtHand } from './record-values.ts'
 import { decodeRecord, writeSuperseded } from './record-codec.ts'
 
 const RECORD_BYTES_MIN = 128

@@ -367,11 +367,3 @@ export function valueBytes(record: StoredRecord): number {
   for (const { value } of record.siblings) bytes += value?.length ?? 0
   return bytes
 }
-
-/** Bytes of the values in memory. */
-export function bytesAtHand({ siblings }: StoredRecord): number {
-  return siblings.reduce(
-    (bytes, { value }) => bytes + (value instanceof Uint8Array ? value.length : 0),
-    0
-  )
-}

@@ -24,12 +24,12 @@ import { handoffBytesMax, hintBatchMax, transferHintsMax } from '../../core/limi
 import { missingParts, type RecordPart } from '../../core/versions/record-parts.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import {
-  bytesAtHand,
   emptyRecord,
   mergeRecords,
   valueBytes,
   type StoredRecord
 } from '../../core/versions/record.ts'
+import { bytesAtHand } from '../../core/versions/record-values.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import { workOf, type AdmissionControl } from '../machine/admission-control.ts'
 import { Timer, type Io } from '../machine/io.ts'

@@ -44,7 +44,6 @@ import {
   tombstoneSiblingsMax
 } from '../../core/limits.ts'
 import {
-  bytesAtHand,
   emptyRecord,
   expiring,
   maximalSiblings,
@@ -65,7 +64,7 @@ import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { withoutDuplicates } from '../../core/versions/duplicates.ts'
 import { withoutYieldingRewrites } from '../../core/versions/rewrites.ts'
 import { mergeHeld } from '../../core/versions/held-records.ts'
-import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
+import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
 import { afterSeries, withSeries } from '../../core/versions/series-in-records.ts'
 import type { Prng } from '../../core/prng.ts'
 import { filtered, mapped } from '../../core/containers/short-list.ts'

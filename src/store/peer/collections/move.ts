@@ -4,7 +4,7 @@
  * was. These are functions and not methods, so that a page which moves nothing does not load them.
  */
 import { StoreError } from '../../../dynamo/core/errors.ts'
-import { storedRequest } from '../../../dynamo/core/request-names.ts'
+import { storedRequest } from '../../../dynamo/core/stored-request.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type { Batch, BatchCollection, BatchOptions } from '../../api/batch.ts'
 import type { MoveOptions, MoveResult } from '../../api/move.ts'

@@ -8,7 +8,7 @@
  * redirects of this device's own writes, which `redirects.ts` and `codec-redirects.ts` plan.
  */
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
-import { storedRequest } from '../../../dynamo/core/request-names.ts'
+import { storedRequest } from '../../../dynamo/core/stored-request.ts'
 import type { EntryPath } from '../../../dynamo/core/move-traces.ts'
 import { isClosedMove, movedReasons } from '../../../dynamo/core/move-refusals.ts'
 import { addressListOf, placesIn } from '../../../dynamo/core/forwarding-address.ts'

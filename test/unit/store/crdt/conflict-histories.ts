@@ -8,7 +8,7 @@ import { unknownDot } from '../../../../src/dynamo/core/versions/dot.ts'
 import type { RequestId } from '../../../../src/dynamo/core/identifiers.ts'
 import assert from 'node:assert/strict'
 import { prng, type Prng } from '../../../../src/dynamo/core/prng.ts'
-import { storedRequest } from '../../../../src/dynamo/core/request-names.ts'
+import { storedRequest } from '../../../../src/dynamo/core/stored-request.ts'
 import { emptyContext } from '../../../../src/dynamo/core/versions/causal-context.ts'
 import type { Sibling } from '../../../../src/dynamo/core/versions/record.ts'
 import {

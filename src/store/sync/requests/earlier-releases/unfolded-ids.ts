@@ -17,7 +17,7 @@ import {
   type ReplicaId,
   type RequestId
 } from '../../../../dynamo/core/identifiers.ts'
-import { isRetryId } from '../../../../dynamo/core/request-names.ts'
+import { isRetryId } from '../../../../dynamo/core/stored-request.ts'
 import { writeOf } from '../../../../dynamo/core/versions/order.ts'
 import type { WholeRecord } from '../../../../dynamo/core/versions/record.ts'
 

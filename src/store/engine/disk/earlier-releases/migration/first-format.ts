@@ -27,7 +27,7 @@ import {
   valueBytesMax,
   keyBytesMax
 } from '../../../../../dynamo/core/limits.ts'
-import { storedRequest } from '../../../../../dynamo/core/request-names.ts'
+import { storedRequest } from '../../../../../dynamo/core/stored-request.ts'
 import { dotBytesMax, readDot } from '../../../../../dynamo/core/versions/context-codec.ts'
 import {
   readFirstContext,
