@@ -214,7 +214,12 @@ async function openInBrowsers(
       await world.settled(open(firstBrowser))
   }
   if (isToldToWait) {
-    await stage.visit(stage.pick(model.owners))
+    const owner = stage.pick(model.owners)
+    const device = stage.pick(owner.devices)
+    const { cluster } = device.group.invite
+    await stage.visit(owner, device)
+    // A visit that follows a new link ends as soon as it has opened that link, unlike a real one.
+    if (device.group.invite.cluster !== cluster) await stage.visit(owner, device)
     await world.settled(open(firstBrowser))
     stage.record('had to wait for an owner', guest)
   }
