@@ -3,7 +3,7 @@
  * *parts*. The values in one part may have at most `partBytesMax` bytes together. Only a part with
  * a single value may be larger.
  */
-import { type StoredRecord } from '../../dynamo/core/versions/record.ts'
+import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
 import { bytesAtHand } from '../../dynamo/core/versions/record-values.ts'
 import type { Message } from '../../dynamo/protocol/wire/messages.ts'
 

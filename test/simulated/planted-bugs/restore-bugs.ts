@@ -102,8 +102,8 @@ export const restoreBugs: readonly PlantedBug[] = [
     name: 'action-leaves-before-the-hello',
     breaks: 'an action overtakes the lost writes if its device first reaches a back end',
     file: 'store/sync/outbox/sender.ts',
-    find: 'entry.isDependent && lacksServersHello(',
-    replace: 'entry.isUpdate && !entry.isDependent && lacksServersHello(',
+    find: 'if (this.#needsHello(entry) &&',
+    replace: 'if (bytes < 0 && this.#needsHello(entry) &&',
     foundBy
   },
   {

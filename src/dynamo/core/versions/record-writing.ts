@@ -3,7 +3,7 @@ import { Writer } from '../bytes/codec.ts'
 import { writeContext, writeDot } from './context-codec.ts'
 import { StoreError } from '../errors.ts'
 import { valueBytesMax } from '../limits.ts'
-import { type Sibling, type StoredRecord } from './record.ts'
+import type { Sibling, StoredRecord } from './record.ts'
 import { bytesAtHand } from './record-values.ts'
 import { decodeRecord, writeSuperseded } from './record-codec.ts'
 

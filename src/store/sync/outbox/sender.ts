@@ -449,7 +449,8 @@ export class Sender {
     this.#rateLimiter.sent(entry.stage === 'waiting' ? bytes : 0)
     let result: AttemptResult = 'back off'
     try {
-      if (state.stage === 'waiting') result = await this.#send(entry, state, flight)
+      if (this.#needsHello(entry) && (await this.#isHeldBackAfterHello(entry))) result = 'done'
+      else if (state.stage === 'waiting') result = await this.#send(entry, state, flight)
       else if (receipt !== undefined) result = await this.#verify(entry, receipt)
     } catch (error) {
       if (this.#outbox.invariants.broken !== undefined) return
@@ -489,6 +490,21 @@ export class Sender {
     return this.#failures.get(name) ?? 0
   }
 
+  /**
+   * A client's gateway may be a back end that has run since before a restore, and tells of none. A
+   * dependent write would then leave right after its owner's hello, ahead of the lost writes that it
+   * depends on (`restore-check.ts`). So a read fetches that hello first.
+   */
+  #needsHello(entry: OutboxEntry): boolean {
+    if (!entry.isDependent || entry.stage !== 'waiting') return false
+    return this.#isGranted('read', entry) && lacksServersHello(this.#dependencies)
+  }
+
+  async #isHeldBackAfterHello(entry: OutboxEntry): Promise<boolean> {
+    await this.#read(entry.key)
+    return !this.#isStillToSend(entry) || this.#outbox.dependents.holdsBack(entry)
+  }
+
   /** Marks a waiting entry as sent, puts it, and acts on the owners' answer. */
   async #send(
     entry: OutboxEntry,
@@ -502,13 +518,6 @@ export class Sender {
       // handled in one task, and block the event loop.
       await pause(this.#dependencies.clock, 0)
       return result
-    }
-    // A client's gateway may be a back end that has run since before a restore, and tells of none.
-    // This put would then leave right after the owner's hello, ahead of the lost writes that it
-    // depends on (`restore-check.ts`). So a read fetches that hello first.
-    if (entry.isDependent && lacksServersHello(this.#dependencies)) {
-      await this.#read(entry.key)
-      if (!this.#isStillToSend(entry) || this.#outbox.dependents.holdsBack(entry)) return 'done'
     }
     const marked = wasSent ? undefined : this.#outbox.markSent(entry)
     if (marked !== undefined) await marked
