@@ -271,7 +271,7 @@ test("the dialogs show the app's noun, its own word, and the other defaults", lo
 })
 
 const pastMain = `
-  import { inviteLink } from 'dynamesh'
+  import { counter, inviteLink, record, text } from 'dynamesh'
   import { StrictMode } from 'react'
   import { createRoot } from 'react-dom/client'
   import { groups, itemsOf, Past } from './past.jsx'
@@ -281,7 +281,8 @@ const pastMain = `
     await groups.people.setName(joined ? 'Ben' : 'Ada')
     const { id, invite } = joined ?? await groups.create()
     const peer = await groups.open(id)
-    Object.assign(globalThis, { peer, items: itemsOf(peer), link: inviteLink(location.href, invite) })
+    const unrecorded = peer.collection('items', { of: record({ title: text(), amount: counter() }) })
+    Object.assign(globalThis, { peer, unrecorded, items: itemsOf(peer), link: inviteLink(location.href, invite) })
     createRoot(document.querySelector('main')).render(<StrictMode>Ready <Past peer={peer} /></StrictMode>)
   }
   start()`
@@ -298,8 +299,11 @@ test("the guide's page says who deleted an entry, restores it, and marks a field
   await ada.sees('Ben restored milk')
   await ada.page.getByText('Restore Milk').waitFor({ state: 'hidden' })
   await ben.page.evaluate(
-    "peer.batch(batch => batch.update(items, 'milk', milk => ({ ...milk, title: 'Beer' })))"
+    "peer.batch(batch => batch.update(items, 'milk', milk => ({ ...milk, title: 'Tea' })))"
   )
+  await ada.sees('Ben edited milk')
+  await ada.page.getByText('Unconfirmed').waitFor({ state: 'hidden' })
+  await ben.page.evaluate("unrecorded.update('milk', milk => ({ ...milk, title: 'Beer' }))")
   await ada.sees('Unconfirmed: title')
   expect(await ada.page.evaluate("items.get('milk').then(({ value }) => value.amount)")).toBe(9)
 })
