@@ -185,10 +185,10 @@ test('only the owner changes the roster, and she cannot leave it without an owne
 
 test("a relay cannot pass a member's roster off as the owner's", async () => {
   const group = await flat()
-  const { world, relay, invite, ada, ben, cy } = group
+  const { world, relay, invite, ben, cy } = group
   await forgeRoster(group, cy, [ben, cy])
   const honest = relay.mailbox.bind(relay)
-  relay.mailbox = id => honest(id === idOf(ada) ? idOf(cy) : id)
+  relay.mailbox = id => honest(id === invite.roster ? idOf(cy) : id)
   await world.visit(ben)
   expect(ben.group.invite).toEqual(invite)
 })
