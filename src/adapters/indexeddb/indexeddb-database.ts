@@ -44,6 +44,7 @@ import { packedBytes } from './row-packing.ts'
 import { largeKeysMax, recover, type Recovered } from './recovery.ts'
 import { resultOf } from './requests.ts'
 import { abort, completion, unwatched } from './transactions.ts'
+import { rowsPerTaskMax, turn } from './turns.ts'
 import { binaryKey, DamagedPage, readRows, type InMemory } from './stored-rows.ts'
 import { readScanChunk, type ScanChunk, type ChunkRequest } from './scan-chunks.ts'
 import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
@@ -262,6 +263,8 @@ export class IndexedDbDatabase {
   async commit(changes: ReadonlyMap<string, RowChange>, total: number): Promise<void> {
     const isDeleting = [...changes.values()].every(({ value }) => value === undefined)
     const { rows, large, freedSmallBytes } = splitBySize(changes)
+    // Encoding the rows of a large batch has filled this task.
+    if (rows.length > rowsPerTaskMax) await turn()
     try {
       const bytes = rows.reduce((sum, row) => sum + packedBytes(row), freedSmallBytes)
       // Before a commit adds to the log, it does a share of the checkpoint's work. There are three

@@ -42,7 +42,7 @@ import type {
   StorageRow,
   StorageStatus
 } from '../../dynamo/ports/storage.ts'
-import { afterTurn } from '../system/after-turn.ts'
+import { rowsPerTaskMax, turn } from './turns.ts'
 import { AbsentRows } from '../rows/absent-rows.ts'
 import { ByteLimit } from '../rows/byte-limit.ts'
 import { CommitPlan } from '../rows/commit-plan.ts'
@@ -79,9 +79,6 @@ const IDLE_MS = 250
  * commits.
  */
 const IDLE_STEP: Batch = []
-const rowsPerTaskMax = 1024
-
-const turn = (): Promise<void> => new Promise(afterTurn)
 
 /** Options of {@link indexedDbStorage}. */
 export interface IndexedDbStorageOptions {
@@ -175,7 +172,7 @@ class IndexedDbStorage implements Storage {
   readonly #commits = new GroupCommit({
     commit: batches => this.#commit(batches),
     turn,
-    answersPerTurn: 64
+    answersPerTurn: 24
   })
   readonly #reads = new ReadGroup(keys => this.#readRows(keys))
   /** Caches the sizes of rows, because a commit needs the old size of each row that it replaces. */

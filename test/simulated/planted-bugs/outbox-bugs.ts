@@ -89,6 +89,14 @@ export const outboxBugs: readonly PlantedBug[] = [
     foundBy
   },
   {
+    name: 'batch-not-marked',
+    breaks: 'after a reload, a batch that was sent counts as never sent',
+    file: 'store/sync/outbox/entry-row.ts',
+    find: ' || entry.isMarkedEarly',
+    replace: '',
+    foundBy: 'simulated/store/collections/batches.test.ts'
+  },
+  {
     name: 'dot-not-passed-on',
     breaks: 'an edit conflicts with the own edit before it',
     file: 'store/sync/outbox/acknowledgements.ts',

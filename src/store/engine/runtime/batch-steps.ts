@@ -4,6 +4,11 @@ import { pause } from '../../support/pause.ts'
 
 /** The writes of a batch that one step takes up, in 10 ms or so. */
 export const writesPerStep = 512
+/**
+ * The most by which the outbox's attempts in flight grow in one task. A full replica coordinates its
+ * writes itself, so a whole window of them would hold a page's main thread for too long.
+ */
+export const attemptsPerTaskMax = 24
 
 /**
  * Calls `act` for each write. Writes that fit into one step are done at once. With more, each step

@@ -47,7 +47,7 @@ export const bodyBytesMax: number = mailboxSegmentBytesMax - 64 * 1024
  * A larger body is not compressed. It is one big value, which is mostly compressed already, and
  * compressing it would block the page.
  */
-const compressedBytesMax = 512 * 1024
+const compressedBytesMax = 256 * 1024
 
 /**
  * Describes the data that the mailbox holds, so that a new member can tell whether she has got all

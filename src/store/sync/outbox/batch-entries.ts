@@ -7,16 +7,18 @@
  * meanwhile, and the batch keeps the locks of its keys.
  */
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
-import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
+import type { Run } from '../../engine/driver/run.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
 import { inSteps, writesPerStep } from '../../engine/runtime/batch-steps.ts'
+import { pause } from '../../support/pause.ts'
 import type { Coalescing } from './coalescing.ts'
 import type { OutboxEntry, Write } from './entry.ts'
 import { Waiting } from './entry-state.ts'
 import type { OutboxSteps } from './outbox-steps.ts'
 import { tooManyUnsentSiblings } from './refusals.ts'
 
+type Dependencies = Pick<Run, 'clock' | 'connectivity'>
 type Steps = Pick<
   OutboxSteps,
   | 'callers'
@@ -36,12 +38,12 @@ export class BatchEntries {
   showing: Promise<unknown> | undefined
   /** The space in the outbox that is kept for the writes which have yet to enter. */
   readonly reserved = { writes: 0, bytes: 0 }
-  readonly #clock: Clock
+  readonly #dependencies: Dependencies
   readonly #steps: Steps
   readonly #coalescing: Coalescing
 
-  constructor(clock: Clock, steps: Steps, coalescing: Coalescing) {
-    this.#clock = clock
+  constructor(dependencies: Dependencies, steps: Steps, coalescing: Coalescing) {
+    this.#dependencies = dependencies
     this.#steps = steps
     this.#coalescing = coalescing
   }
@@ -58,6 +60,7 @@ export class BatchEntries {
     onOutcome: (outcome: Promise<PutOutcome>) => void
   ): Promise<void> | undefined {
     const steps = this.#steps
+    const { clock, connectivity } = this.#dependencies
     const stopReason = steps.stopReason()
     if (stopReason !== undefined) throw stopReason
     const { rank, batch } = this.#ranksOf(writes)
@@ -65,6 +68,9 @@ export class BatchEntries {
       const entry = steps.maker.entryOf(write)
       entry.batch = batch
       entry.rank = write.value === undefined && batch > 0 ? batch : rank
+      // An entry that waits for other writes is not about to be sent. After a reload, the mark
+      // would say that its wait is over.
+      entry.isMarkedEarly = connectivity.isReaching && batch === 0 && !entry.isDependent
       return entry
     }
     const entries: OutboxEntry[] = []
@@ -93,15 +99,16 @@ export class BatchEntries {
 
     this.#reserve(later, 1)
     const enterRest = async (): Promise<void> => {
-      await inSteps(this.#clock, later, write => {
+      await inSteps(clock, later, write => {
         this.#reserve([write], -1)
         enter(entryOf(write), [])
       })
+      await pause(clock, 0)
       steps.rows.updateTogether(entries)
     }
     const entering = enterRest()
     steps.rows.holdUntil(entering)
-    const shown = entering.then(() => inSteps(this.#clock, entries, entry => steps.show(entry)))
+    const shown = entering.then(() => inSteps(clock, entries, entry => steps.show(entry)))
     const showing = Promise.allSettled([this.showing, shown]).then(() => {
       if (this.showing === showing) this.showing = undefined
     })

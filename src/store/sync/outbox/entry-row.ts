@@ -114,7 +114,6 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     follows,
     series,
     state,
-    mayBeStoredElsewhere,
     receipt,
     echo
   } = entry
@@ -139,7 +138,7 @@ export function encodeEntry(entry: OutboxEntry): Uint8Array {
     // A *draft*, the early version of a write that still waits for a read (`drafts.ts`), is stored
     // as `waiting`. If the page ends, the next run sends it like any write.
     stage: isStoredStage(state.stage) ? state.stage : 'waiting',
-    mayBeStoredElsewhere,
+    mayBeStoredElsewhere: entry.mayBeStoredElsewhere || entry.isMarkedEarly,
     reason,
     words: state.stage === 'refused' ? state.validationError : undefined,
     dot: receipt,

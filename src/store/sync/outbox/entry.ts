@@ -115,6 +115,11 @@ export class OutboxEntry implements Write {
    */
   mayBeStoredElsewhere = false
   /**
+   * True if the entry's rows say `mayBeStoredElsewhere` although it has not been sent yet. A batch
+   * that is about to be sent sets this, or each of its rows would be written a second time.
+   */
+  isMarkedEarly = false
+  /**
    * One record for each call of a tab that this entry carries out (`taken-calls.ts`). They are
    * stored with the entry's row, so that a call which a tab repeats is recognised.
    */

@@ -30,7 +30,7 @@ import type { Storage, StorageOperation } from '../../../dynamo/ports/storage.ts
 import { prefixes } from '../../../dynamo/protocol/machine/storage-layout.ts'
 import { intactRows } from '../../engine/disk/intact-rows.ts'
 import { commitAllowanceMs } from '../../engine/runtime/progress.ts'
-import { inSteps, writesPerStep } from '../../engine/runtime/batch-steps.ts'
+import { attemptsPerTaskMax, inSteps, writesPerStep } from '../../engine/runtime/batch-steps.ts'
 import { pause } from '../../support/pause.ts'
 import { changeRowKey, changeRowPrefix, encodeChangeRow, readChangeRow } from './change-row.ts'
 import { decodeEntry, encodeEntry, entryKey } from './entry-row.ts'
@@ -149,6 +149,14 @@ export class OutboxRows {
   /** True if the entry has a row, perhaps an outdated one. */
   isStored({ number }: OutboxEntry): boolean {
     return this.#stored.has(number)
+  }
+
+  /** True if the entry has a row, and no change of it is yet to be written. */
+  isCurrent(entry: OutboxEntry): boolean {
+    const { number } = entry
+    const isChanging =
+      this.#isDirty(entry) || this.#writing.has(number) || this.#replaced.has(number)
+    return this.#stored.has(number) && !isChanging
   }
 
   /** True if the disk has, or is getting, something of this entry or of one that it replaces. */
@@ -290,7 +298,7 @@ export class OutboxRows {
             changes.forEach(report)
           else await inSteps(this.#dependencies.clock, changes, report)
         }
-        this.#resolveSaves()
+        if (this.#saves.length > 0) await this.#resolveSaves()
       }
     } catch (error) {
       invariants.rethrowUnlessBroken(error)
@@ -301,10 +309,14 @@ export class OutboxRows {
   }
 
   /** Resolves the calls of `save`. A call whose entry is dirty again waits for the next commit. */
-  #resolveSaves(): void {
-    const saves = this.#saves
-    this.#saves = saves.filter(({ entry }) => this.#isDirty(entry))
-    for (const { entry, resolve } of saves) if (!this.#isDirty(entry)) resolve()
+  async #resolveSaves(): Promise<void> {
+    const due = this.#saves.filter(({ entry }) => !this.#isDirty(entry))
+    this.#saves = this.#saves.filter(({ entry }) => this.#isDirty(entry))
+    for (const [index, { resolve }] of due.entries()) {
+      // The sender begins an attempt as soon as its entry is saved.
+      if (index > 0 && index % attemptsPerTaskMax === 0) await pause(this.#dependencies.clock, 0)
+      resolve()
+    }
   }
 
   /** The changes of the next commit. Those of one group succeed or fail together. */

@@ -212,7 +212,7 @@ export class Outbox implements Overlay, SendingOutbox {
     this.delivered = new DeliveredWrites(dependencies, steps)
     this.rebasing = new Rebasing(dependencies, steps, this.delivered)
     this.#coalescing = new Coalescing(dependencies, steps)
-    this.batches = new BatchEntries(dependencies.clock, steps, this.#coalescing)
+    this.batches = new BatchEntries(dependencies, steps, this.#coalescing)
     this.restores = new RestoreCheck(dependencies, steps, this)
   }
 
@@ -499,7 +499,10 @@ export class Outbox implements Overlay, SendingOutbox {
   }
 
   markSent(entry: OutboxEntry): Promise<void> | undefined {
+    const { isMarkedEarly } = entry
     entry.mayBeStoredElsewhere = true
+    entry.isMarkedEarly = false
+    if (isMarkedEarly && this.#rows.isCurrent(entry)) return undefined
     // Once an entry may have been sent, a new edit must not simply replace it. The owners may have
     // the entry's write, and the new edit needs that write's dot to supersede it.
     //

@@ -45,6 +45,7 @@ import {
   serverCopies
 } from '../../engine/driver/servers.ts'
 import type { CheckedRequestOptions } from '../../engine/input/options.ts'
+import { attemptsPerTaskMax } from '../../engine/runtime/batch-steps.ts'
 import { pause } from '../../support/pause.ts'
 import type { Entries } from './entries.ts'
 import type { ChangeEvents } from './change-events.ts'
@@ -84,11 +85,6 @@ const bytesPerMsMin = { first: 16, ever: 2 } as const
 const smallBytesMax = 4096
 /** So many writes in flight indicate a bulk write. No user types into so many keys at once. */
 export const streamWritesMin = 12
-/**
- * The most by which the attempts in flight grow in one task. A full replica coordinates its writes
- * itself, so a whole window of them would hold a page's main thread for too long.
- */
-const burstMax = 64
 /** Attempts after which "forbidden" is final, although this device's ticket has the grant. */
 const forbiddenTriesMax = 6
 /**
@@ -353,7 +349,7 @@ export class Sender {
   #startRequests(): void {
     while (!this.#isStopped && this.#dependencies.connectivity.isReaching) {
       if (this.#inFlight.size >= outboxInFlightMax) return
-      if (this.#burst >= burstMax) return this.#pauseBurst()
+      if (this.#burst >= attemptsPerTaskMax) return this.#pauseBurst()
       const waitMs = this.#rateLimiter.waitMs(
         this.#dependencies.tickets?.held?.terms,
         this.#dependencies.clock.monotonicMs()

@@ -236,9 +236,10 @@ export class SyncStates {
       this.#sendAtOnce(scopes, 'saving')
     }
     if (this.#subscribers.size === 0) return call
-    const names = keys.map(toMapKey)
+    // The first of a batch's thousands of keys usually decides.
+    const names: string[] = []
     for (const [set, scope] of [...this.#subscribers])
-      if (names.some(name => isIn(scope, name))) set('saving')
+      if (keys.some((key, at) => isIn(scope, (names[at] ??= toMapKey(key))))) set('saving')
     return call
   }
 

@@ -7,7 +7,7 @@ import type { Peer } from '../../../../src/store/api/peer.ts'
 import { counter, text } from '../../../../src/store/crdt/data-types.ts'
 import { ada, clusterOf, cutOff } from '../../../setup/dynamo/cast.ts'
 import { guardedCluster } from '../../authority.ts'
-import { deliver, kinds, texts, type Scene } from '../device-scenes.ts'
+import { deliver, kinds, loseReplies, texts, type Scene } from '../device-scenes.ts'
 
 const board = (peer: Peer, name: string) => peer.collection('u', { of: text() }).in(name)
 const counts = (peer: Peer) => peer.collection('u', { of: counter() })
@@ -263,6 +263,39 @@ describe('a client', () => {
       })
     )
     expect(Math.max(...commits)).toBeGreaterThanOrEqual(1500)
+  })
+
+  test('stores its rows once before it is sent, and they say that it may have been', async () => {
+    const scene = await begin()
+    const { cluster, device } = scene
+    const [rows, sent] = [[] as unknown[], [] as string[]]
+    let losesReplies = true
+    cluster.observer = {
+      becameDurable: (at, stored) => {
+        if (at === device) rows.push(...stored.filter(({ key }) => key[0] === prefixes.outbox[0]))
+      },
+      sent: (from, _to, message) => {
+        if (from !== device || message.type !== 'forward-put') return
+        sent.push(new TextDecoder().decode(message.value))
+        if (losesReplies) loseReplies(scene)
+      }
+    }
+    const fill = (batch: Batch): void => {
+      for (const key of ['u:a', 'u:b']) batch.put(key, null, key)
+    }
+    await cluster.ask(device, peer => peer.batch(fill, savedHere))
+    expect(await cluster.runUntil(() => sent.length === 2)).toBe(true)
+    expect(rows).toHaveLength(2)
+
+    await cutOff(cluster, device)
+    await cluster.restart(device)
+    await cluster.ask(device, peer => peer.update('u:a', () => 'second'))
+    losesReplies = false
+    sent.length = 0
+    await deliver(scene)
+    // The edit needs the dot of the write before it, so it must not have replaced that.
+    expect(new Set(sent)).toEqual(new Set(['u:a', 'u:b', 'second']))
+    expect(await texts(cluster, ada, 'u:a')).toEqual(['second'])
   })
 
   test('stores no part of a large batch early, when another write enters between its tasks', async () => {

@@ -1,0 +1,7 @@
+/** Cuts the work on a large commit into tasks, so that the page can draw between them. */
+import { afterTurn } from '../system/after-turn.ts'
+
+/** A commit of more rows plans them, encodes them and packs them in a task each. */
+export const rowsPerTaskMax = 1024
+
+export const turn = (): Promise<void> => new Promise(afterTurn)
