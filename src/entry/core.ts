@@ -34,9 +34,9 @@ export {
   type Actor,
   type PeerId,
   type ReplicaId,
-  replicaOf,
   type RequestId
 } from '../dynamo/core/identifiers.ts'
+export { replicaOf } from '../dynamo/core/actor-names.ts'
 export {
   type ErrorClass,
   type ErrorCode,

@@ -49,25 +49,6 @@ export function isKeyId(text: string): boolean {
   return /^12D3KooW[1-9A-HJ-NP-Za-km-z]{44}$/.test(text)
 }
 
-/** The actor of `replica` in `epoch`. */
-export function actorOf(replica: ReplicaId, epoch: number): Actor {
-  return withHexWord(replica, epoch) as Actor
-}
-
-/**
- * The id of the storage that an actor belongs to. A peer gets a new one when its storage is emptied.
- *
- * @example const isOwnWrite = replicaOf(dot.actor) === peer.replicaId
- */
-export function replicaOf(actor: Actor): ReplicaId {
-  return actor.slice(0, 16) as ReplicaId
-}
-
-/** The epoch of an actor. */
-export function epochOf(actor: Actor): number {
-  return Number.parseInt(actor.slice(16), 16)
-}
-
 /**
  * Returns the id of a request that writes `value`, which is `undefined` for a delete. The id's last
  * 8 digits become the CRC-32 of the value, or 0.
@@ -82,7 +63,7 @@ export function requestOf(request: RequestId, value: Uint8Array | undefined): Re
  * JavaScript engine stores the result of `+` in two pieces, which is several times slower to encode
  * and look up.
  */
-function withHexWord(start: string, word: number): string {
+export function withHexWord(start: string, word: number): string {
   return [start, wordAsHex(word)].join('')
 }
 

@@ -172,9 +172,14 @@ const applied = (text: string, { start, removed, inserted }: Splice): string =>
 function spliceOf(before: string, after: string): Omit<Splice, 'field' | 'base'> {
   const shared = Math.min(before.length, after.length)
   let [start, kept] = [0, 0]
-  const fromEnd = (text: string): number => text.charCodeAt(text.length - 1 - kept)
-  while (start < shared && before.charCodeAt(start) === after.charCodeAt(start)) start++
-  while (kept < shared - start && fromEnd(before) === fromEnd(after)) kept++
+  const head = (text: string, length: number): string => text.slice(start, start + length)
+  const tail = (text: string, length: number): string =>
+    text.slice(text.length - kept - length, text.length - kept)
+  // A long text is compared in blocks first, which is many times as fast.
+  for (const step of [1024, 1])
+    while (start + step <= shared && head(before, step) === head(after, step)) start += step
+  for (const step of [1024, 1])
+    while (start + kept + step <= shared && tail(before, step) === tail(after, step)) kept += step
   for (let step = 0; step < wordLengthMax && isInWord(after[start - 1]); step++) start--
   for (let step = 0; step < wordLengthMax && isInWord(after[after.length - kept]); step++) kept--
   return {

@@ -16,7 +16,8 @@
  * covered by the last case. A simulation in which a disk fails, is full or gets a flipped bit does
  * not use this class (`ShownChecks.isFor`).
  */
-import { replicaOf, type PeerId, type RequestId } from '../../dynamo/core/identifiers.ts'
+import type { PeerId, RequestId } from '../../dynamo/core/identifiers.ts'
+import { replicaOf } from '../../dynamo/core/actor-names.ts'
 import { formatDot } from '../../dynamo/core/versions/dot.ts'
 import type { WholeRecord } from '../../dynamo/core/versions/record.ts'
 import type { ProtocolEvent } from '../../dynamo/protocol/machine/effect.ts'

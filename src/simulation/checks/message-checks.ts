@@ -4,7 +4,7 @@
  * a single value may be larger.
  */
 import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
-import { bytesAtHand } from '../../dynamo/core/versions/record-values.ts'
+import { bytesAtHand } from '../../dynamo/core/versions/record-excerpts.ts'
 import type { Message } from '../../dynamo/protocol/wire/messages.ts'
 
 /** Describes the violation if the message carries too large a part, or returns `undefined`. */

@@ -7,6 +7,9 @@ import { contextTokenBytesMax, keyBytesMax, valueBytesMax } from '../../dynamo/c
 import { itemKey } from '../../dynamo/core/ring/two-part-key.ts'
 import { kindOf, utf8, utf8Bytes } from './text.ts'
 
+/** Keys mostly come in runs of one list, as in a batch. */
+let lastList: { readonly given: unknown; readonly bytes: Uint8Array } | undefined
+
 /**
  * Bytes of a plain key, or of a two-part key `[list, item]`.
  *
@@ -21,7 +24,10 @@ export function keyBytes(key: unknown): Uint8Array {
       'ERR_KEY_TYPE',
       `a key that is an array has two parts, [list, item], got ${parts.length}.`
     )
-  const bytes = itemKey(partBytes(parts[0]), partBytes(parts[1]))
+  const [list, item] = parts
+  if (typeof list !== 'string' || list !== lastList?.given)
+    lastList = { given: list, bytes: partBytes(list) }
+  const bytes = itemKey(lastList.bytes, partBytes(item))
   mustFitKey(bytes.length)
   return bytes
 }

@@ -14,7 +14,7 @@ import {
 } from '../../../src/dynamo/core/members/member-record.ts'
 import { prng, type Prng } from '../../../src/dynamo/core/prng.ts'
 import type { Message } from '../../../src/dynamo/protocol/wire/messages.ts'
-import { memberKey } from '../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { memberKey } from '../../../src/dynamo/protocol/membership/member-writer.ts'
 import { Cluster } from '../../../src/simulation/cluster/cluster.ts'
 import { NewsWatch } from './news-watch.ts'
 import { peerName, simulatedSigner } from '../../../src/simulation/cluster/simulated-identity.ts'

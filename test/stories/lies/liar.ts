@@ -4,12 +4,12 @@
  */
 import { encodeUtf8, Writer } from '../../../src/dynamo/core/bytes/codec.ts'
 import {
-  actorOf,
   requestOf,
   type PeerId,
   type ReplicaId,
   type RequestId
 } from '../../../src/dynamo/core/identifiers.ts'
+import { actorOf } from '../../../src/dynamo/core/actor-names.ts'
 import { compareDots, type Dot } from '../../../src/dynamo/core/versions/dot.ts'
 import type { Sibling, StoredRecord } from '../../../src/dynamo/core/versions/record.ts'
 import { siblingsAlone } from '../../../src/dynamo/core/versions/record-values.ts'

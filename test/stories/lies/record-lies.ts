@@ -11,7 +11,8 @@
  * `scene.target()` gives a key with two honest owners, `first` and `second`, and an `outsider` that
  * does not own it.
  */
-import { actorOf, type Actor } from '../../../src/dynamo/core/identifiers.ts'
+import type { Actor } from '../../../src/dynamo/core/identifiers.ts'
+import { actorOf } from '../../../src/dynamo/core/actor-names.ts'
 import { contextActorsMax, counterMax, epochLeaseSize } from '../../../src/dynamo/core/limits.ts'
 import { encodeUtf8 } from '../../../src/dynamo/core/bytes/codec.ts'
 import { ceilingAt, forgedMin } from '../../../src/dynamo/core/ceiling.ts'

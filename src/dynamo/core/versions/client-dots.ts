@@ -16,14 +16,8 @@
 import { toHex } from '../bytes/bytes.ts'
 import { encodeUtf8 } from '../bytes/codec.ts'
 import { sha256 } from '../bytes/hash.ts'
-import {
-  actorOf,
-  replicaOf,
-  type Actor,
-  type PeerId,
-  type ReplicaId,
-  type RequestId
-} from '../identifiers.ts'
+import type { Actor, PeerId, ReplicaId, RequestId } from '../identifiers.ts'
+import { actorOf, replicaOf } from '../actor-names.ts'
 import { unconfirmedDot, type Dot } from './dot.ts'
 import type { SupersededWrite } from './record.ts'
 

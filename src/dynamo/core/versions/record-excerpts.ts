@@ -33,3 +33,11 @@ export function sizesOnly({ context, siblings }: StoredRecord): StoredRecord {
 export function mergeWithValues(a: StoredRecord, b: StoredRecord): StoredRecord {
   return withValues(withValues(mergeRecords(a, b), a.siblings), b.siblings)
 }
+
+/** Bytes of the values in memory. */
+export function bytesAtHand({ siblings }: StoredRecord): number {
+  return siblings.reduce(
+    (bytes, { value }) => bytes + (value instanceof Uint8Array ? value.length : 0),
+    0
+  )
+}

@@ -99,11 +99,3 @@ export function siblingsAlone<Value extends ValueSize>(
 export function toldWhole(record: StoredRecord): WholeRecord {
   return isWhole(record) ? record : siblingsAlone(record.siblings.filter(isAtHand))
 }
-
-/** Bytes of the values in memory. */
-export function bytesAtHand({ siblings }: StoredRecord): number {
-  return siblings.reduce(
-    (bytes, { value }) => bytes + (value instanceof Uint8Array ? value.length : 0),
-    0
-  )
-}

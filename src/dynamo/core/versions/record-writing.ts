@@ -4,7 +4,7 @@ import { writeContext, writeDot } from './context-codec.ts'
 import { StoreError } from '../errors.ts'
 import { valueBytesMax } from '../limits.ts'
 import type { Sibling, StoredRecord } from './record.ts'
-import { bytesAtHand } from './record-values.ts'
+import { bytesAtHand } from './record-excerpts.ts'
 import { decodeRecord, writeSuperseded } from './record-codec.ts'
 
 const RECORD_BYTES_MIN = 128

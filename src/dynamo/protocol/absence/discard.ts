@@ -14,7 +14,7 @@
  * them or stored their hints. They get hints now. So no acknowledged write is dropped before its
  * owners have it.
  */
-import { epochOf } from '../../core/identifiers.ts'
+import { epochOf } from '../../core/actor-names.ts'
 import type { CompletionDependencies } from '../handoff/completion.ts'
 import { hintsStored } from '../handoff/hint-index.ts'
 import type { Effect, ScannedRow } from '../machine/effect.ts'

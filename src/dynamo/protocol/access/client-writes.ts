@@ -12,7 +12,8 @@
  * Ada's keeps that list. When Ben's write arrives, its id is found there, and so it is hidden
  * (`dynamo/core/versions/record.ts`).
  */
-import { replicaOf, type Actor, type PeerId, type ReplicaId } from '../../core/identifiers.ts'
+import type { Actor, PeerId, ReplicaId } from '../../core/identifiers.ts'
+import { replicaOf } from '../../core/actor-names.ts'
 import {
   counterOf,
   covers,

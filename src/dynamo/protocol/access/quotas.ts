@@ -10,7 +10,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { clientsMax, forwardedClientsMax, upkeepPerSecondMax } from '../../core/limits.ts'
 import { limitsOf, type TicketTerms } from '../../core/members/ticket.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
-import { bytesAtHand } from '../../core/versions/record-values.ts'
+import { bytesAtHand } from '../../core/versions/record-excerpts.ts'
 import type { ClientStats } from '../wire/messages.ts'
 import type { ClientRequest } from './client-requests.ts'
 

@@ -29,7 +29,7 @@ import {
   valueBytes,
   type StoredRecord
 } from '../../core/versions/record.ts'
-import { bytesAtHand } from '../../core/versions/record-values.ts'
+import { bytesAtHand } from '../../core/versions/record-excerpts.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'
 import { workOf, type AdmissionControl } from '../machine/admission-control.ts'
 import { Timer, type Io } from '../machine/io.ts'

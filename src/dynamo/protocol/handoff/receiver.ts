@@ -4,7 +4,8 @@
  */
 import { Counts } from '../../core/containers/counts.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
+import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
+import { bytesAtHand } from '../../core/versions/record-excerpts.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { recordHash } from '../../core/versions/record-hash.ts'

@@ -21,7 +21,7 @@
 import { concatBytes, fromHex, partOfBytes } from '../../core/bytes/bytes.ts'
 import { encodeUtf8, Reader, Writer } from '../../core/bytes/codec.ts'
 import { StoreError } from '../../core/errors.ts'
-import { epochMax, type PeerId } from '../../core/identifiers.ts'
+import { epochMax } from '../../core/identifiers.ts'
 import type { Dot } from '../../core/versions/dot.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import { readRecord } from '../../core/versions/record-codec.ts'
@@ -117,10 +117,6 @@ export function keptKey(key: Uint8Array): Uint8Array {
 /** The key that a replica row or a cached copy is stored for. */
 export function keyOfRow(storageKey: Uint8Array): Uint8Array {
   return partOfBytes(storageKey, 1)
-}
-
-export function memberKey(peer: PeerId): Uint8Array {
-  return concatBytes(prefixes.member, encodeUtf8(peer))
 }
 
 /** Reads a replica row strictly; throws `ERR_WIRE_*` when the bytes are not one. */

@@ -8,11 +8,13 @@
  * A record takes effect before it is durable. If a crash loses it, the peer learns it again from
  * other members, if there are any.
  */
+import { concatBytes } from '../../core/bytes/bytes.ts'
+import { encodeUtf8 } from '../../core/bytes/codec.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { encodeMember, type MemberRecord } from '../../core/members/member-record.ts'
 import type { BatchOperation } from '../machine/effect.ts'
 import { Machine, storageRetryMs, Timer } from '../machine/io.ts'
-import { memberKey } from '../machine/storage-layout.ts'
+import { prefixes } from '../machine/storage-layout.ts'
 import { spawn } from '../machine/task.ts'
 
 /**
@@ -22,6 +24,11 @@ import { spawn } from '../machine/task.ts'
 export interface MemberRows {
   readonly peer: PeerId
   readonly batch: readonly BatchOperation[]
+}
+
+/** The storage key of a member's record. */
+export function memberKey(peer: PeerId): Uint8Array {
+  return concatBytes(prefixes.member, encodeUtf8(peer))
 }
 
 export class MemberWriter extends Machine<{ allDurable(): void }> {

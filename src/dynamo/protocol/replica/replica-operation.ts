@@ -28,14 +28,8 @@ import {
 } from '../../core/versions/causal-context.ts'
 import { unknownDot, type Dot } from '../../core/versions/dot.ts'
 import { hybridTime, wallTimeMs } from '../../core/versions/hybrid-clock.ts'
-import {
-  actorOf,
-  epochOf,
-  withoutValue,
-  writerOf,
-  type PeerId,
-  type ReplicaId
-} from '../../core/identifiers.ts'
+import { withoutValue, writerOf, type PeerId, type ReplicaId } from '../../core/identifiers.ts'
+import { actorOf, epochOf } from '../../core/actor-names.ts'
 import {
   keysMaxDefault,
   spareKeysMax,
@@ -64,7 +58,8 @@ import { isFullyReplicated } from '../../core/ring/full-replication.ts'
 import { withoutDuplicates } from '../../core/versions/duplicates.ts'
 import { withoutYieldingRewrites } from '../../core/versions/rewrites.ts'
 import { mergeHeld } from '../../core/versions/held-records.ts'
-import { bytesAtHand, isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
+import { isWhole, siblingsAlone } from '../../core/versions/record-values.ts'
+import { bytesAtHand } from '../../core/versions/record-excerpts.ts'
 import { afterSeries, withSeries } from '../../core/versions/series-in-records.ts'
 import type { Prng } from '../../core/prng.ts'
 import { filtered, mapped } from '../../core/containers/short-list.ts'

@@ -12,7 +12,7 @@ import { rangeBytesMax, rangesAskedMax, rangeScansMax } from '../../core/limits.
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { EncodedRecord } from '../../core/versions/record-writing.ts'
 import { valueBytes } from '../../core/versions/record.ts'
-import { bytesAtHand } from '../../core/versions/record-values.ts'
+import { bytesAtHand } from '../../core/versions/record-excerpts.ts'
 import type { ScannedRow } from '../machine/effect.ts'
 import { Machine } from '../machine/io.ts'
 import { decodeRow, keyOfRow, rowKey } from '../machine/storage-layout.ts'

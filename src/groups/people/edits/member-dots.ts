@@ -14,7 +14,8 @@
  * 2. Each stored write has both a dot and a request id, and the request id names the writer's
  *    replica. The writes of those replicas give the members' minting ids.
  */
-import { replicaOf, writerOf } from '../../../dynamo/core/identifiers.ts'
+import { writerOf } from '../../../dynamo/core/identifiers.ts'
+import { replicaOf } from '../../../dynamo/core/actor-names.ts'
 import type { Dot } from '../../../dynamo/core/versions/dot.ts'
 import type { Peer } from '../../../store/api/peer.ts'
 import { allEntries, isCard } from '../cards/directory.ts'

@@ -14,7 +14,8 @@
  */
 import { isAddressList } from '../../../dynamo/core/forwarding-address.ts'
 import { fromHex, toBase64Url, toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
-import { epochOf, writerOf, type PeerId } from '../../../dynamo/core/identifiers.ts'
+import { writerOf, type PeerId } from '../../../dynamo/core/identifiers.ts'
+import { epochOf } from '../../../dynamo/core/actor-names.ts'
 import { partsOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { backupDot } from '../../../dynamo/core/versions/client-dots.ts'
 import { compareDots, formatDot } from '../../../dynamo/core/versions/dot.ts'

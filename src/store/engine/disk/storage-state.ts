@@ -47,13 +47,13 @@ import {
   decodeRow,
   encodeNumber,
   expiryMark,
-  memberKey,
   metaKey,
   prefixes,
   syncedKey,
   awaitedKey,
   unsharedKey
 } from '../../../dynamo/protocol/machine/storage-layout.ts'
+import { memberKey } from '../../../dynamo/protocol/membership/member-writer.ts'
 import { formerIdsIn, formerIdsKey } from './former-ids.ts'
 import { frozenKey } from './frozen-mark.ts'
 import { joinKey } from './remembered-join.ts'

@@ -97,19 +97,25 @@ const bodyCodec = rowCodec('the body of a segment', {
   entries: list(bytes(2, bodyBytesMax), bodyBytesMax)
 })
 
-/** `nonce` must be random. A counter would repeat after a rollback of the relay or of a device. */
+/**
+ * `nonce` must be random. A counter would repeat after a rollback of the relay or of a device.
+ * `afterStep` gets the bytes that a step has worked through, and may pause before the next.
+ */
 export async function sealSegment(
   cipher: MailboxCipher,
   header: SegmentHeader,
   body: Body,
-  nonce: Uint8Array
+  nonce: Uint8Array,
+  afterStep?: (bytes: number) => Promise<void> | undefined
 ): Promise<Uint8Array> {
   const encoded = bodyCodec.encode(body)
   const deflated = deflateSync(encoded, { level: encoded.length > compressedBytesMax ? 0 : 3 })
   const plain = concatBytes(new Uint8Array(lengthBytes), deflated, trailerOf(body, nonce))
   new DataView(plain.buffer, plain.byteOffset).setUint32(0, encoded.length)
   const headerBytes = encodeHeader(header)
+  await afterStep?.(encoded.length)
   const encrypted = await cipher.encrypt(nonce, headerBytes, plain)
+  await afterStep?.(encrypted.length)
   return signedSegment(cipher, headerBytes, concatBytes(nonce, encrypted))
 }
 

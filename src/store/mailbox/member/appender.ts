@@ -225,7 +225,8 @@ export class Appender {
       cipher,
       header,
       { ...body, historyBits },
-      run.random.bytes(nonceBytes)
+      run.random.bytes(nonceBytes),
+      bytes => slice.pauseAfterRow(bytes)
     )
     // The signature and the name each hash the whole segment.
     await slice.pauseAfterRow(segment.length)

@@ -9,12 +9,12 @@
  */
 import { toHex } from '../../../dynamo/core/bytes/bytes.ts'
 import {
-  actorOf,
   identifierBytes,
   requestOf,
   type ReplicaId,
   type RequestId
 } from '../../../dynamo/core/identifiers.ts'
+import { actorOf } from '../../../dynamo/core/actor-names.ts'
 import { emptyContext, withDots } from '../../../dynamo/core/versions/causal-context.ts'
 import { hybridTime } from '../../../dynamo/core/versions/hybrid-clock.ts'
 import { encodeRecord } from '../../../dynamo/core/versions/record-writing.ts'

@@ -9,6 +9,7 @@
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { isStoreError, StoreError } from '../../../dynamo/core/errors.ts'
 import { batchBytesMax, batchWritesMax } from '../../../dynamo/core/limits.ts'
+import { prefixBytesOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import type { ExpiryIntent } from '../../../dynamo/core/versions/put-expiry.ts'
 import { contextInput, keyBytes, mustFit, valueBytes } from '../../support/key-input.ts'
@@ -328,7 +329,8 @@ class CollectedBatch {
     [given, valueOrChange, options]: readonly unknown[]
   ): void {
     const id = given as string
-    if (kind !== 'delete') listedKey(writing.list, id)
+    // For an id that needs a plain key, `listedKey` throws the fitting error.
+    if (kind !== 'delete' && prefixBytesOf(key) === 0) listedKey(writing.list, id)
     if (kind === 'update') mustBeChange(valueOrChange)
     const takesContext = kind === 'put' && writing.encode !== undefined
     const expiresAtMs = kind === 'delete' ? undefined : this.#expiryOf(options, takesContext)

@@ -219,9 +219,10 @@ export class Mirrors {
    */
   #mirrorsOf(key: Uint8Array, whole = toMapKey(key)): readonly (readonly [Mirror, name: string])[] {
     const ofList = this.#mirrors.get(whole.slice(0, prefixBytesOf(key))) ?? []
+    const ofKey = this.#mirrors.get(whole)
     // A batch asks for 10,000 keys in one step, and `flatMap` takes several times as long.
     const found: [Mirror, string][] = []
-    for (const mirror of ofList.concat(this.#mirrors.get(whole) ?? [])) {
+    for (const mirror of ofKey ? ofList.concat(ofKey) : ofList) {
       const name = nameIn(mirror.subject, whole)
       if (name !== undefined) found.push([mirror, name])
     }

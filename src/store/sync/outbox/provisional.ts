@@ -14,7 +14,8 @@
  */
 import { fromHex } from '../../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../../dynamo/core/bytes/crc32.ts'
-import { actorOf, type RequestId } from '../../../dynamo/core/identifiers.ts'
+import type { RequestId } from '../../../dynamo/core/identifiers.ts'
+import { actorOf } from '../../../dynamo/core/actor-names.ts'
 import type { CausalContext } from '../../../dynamo/core/versions/causal-context.ts'
 import type { Dot } from '../../../dynamo/core/versions/dot.ts'
 import { isAboutExpiry } from '../../../dynamo/core/versions/overdue.ts'

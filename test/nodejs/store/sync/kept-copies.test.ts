@@ -1,6 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { equalBytes } from '../../../../src/dynamo/core/bytes/bytes.ts'
-import { actorOf, type ReplicaId, type RequestId } from '../../../../src/dynamo/core/identifiers.ts'
+import type { ReplicaId, RequestId } from '../../../../src/dynamo/core/identifiers.ts'
+import { actorOf } from '../../../../src/dynamo/core/actor-names.ts'
 import { itemKey } from '../../../../src/dynamo/core/ring/two-part-key.ts'
 import { emptyContext } from '../../../../src/dynamo/core/versions/causal-context.ts'
 import {

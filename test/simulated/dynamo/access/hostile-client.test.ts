@@ -2,7 +2,8 @@
 import * as fc from 'fast-check'
 import { expect, test, vi } from 'vitest'
 import { encodeUtf8 as bytes } from '../../../../src/dynamo/core/bytes/codec.ts'
-import { actorOf, type PeerId, type ReplicaId } from '../../../../src/dynamo/core/identifiers.ts'
+import type { PeerId, ReplicaId } from '../../../../src/dynamo/core/identifiers.ts'
+import { actorOf } from '../../../../src/dynamo/core/actor-names.ts'
 import { counterMax, siblingsMax } from '../../../../src/dynamo/core/limits.ts'
 import {
   encodeMember,

@@ -11,7 +11,7 @@ import {
   transferSlicesMax
 } from '../../../../src/dynamo/core/limits.ts'
 import { partitionOf, position } from '../../../../src/dynamo/core/ring/position.ts'
-import { bytesAtHand } from '../../../../src/dynamo/core/versions/record-values.ts'
+import { bytesAtHand } from '../../../../src/dynamo/core/versions/record-excerpts.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import { ada, clusterOf } from '../../../setup/dynamo/cast.ts'
 import { fill } from '../movement.ts'

@@ -15,11 +15,11 @@ import {
   indexedKey
 } from '../../../../src/dynamo/protocol/machine/meta-rows.ts'
 import {
-  memberKey,
   metaKey,
   prefixes,
   rowKey
 } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { memberKey } from '../../../../src/dynamo/protocol/membership/member-writer.ts'
 import { hintKey } from '../../../../src/dynamo/protocol/handoff/hint-keys.ts'
 import type { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import { divergences } from '../../../../src/simulation/checks/convergence.ts'

@@ -3,7 +3,7 @@
  * mistaken for them.
  */
 import { describe, expect, test } from 'vitest'
-import { replicaOf } from '../../../../src/dynamo/core/identifiers.ts'
+import { replicaOf } from '../../../../src/dynamo/core/actor-names.ts'
 import { mintingIdMsMax } from '../../../../src/dynamo/core/limits.ts'
 import { type Cluster, simulateCluster } from '../../../../src/simulation/cluster/cluster.ts'
 

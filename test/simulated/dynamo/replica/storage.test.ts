@@ -1,11 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { encodeUtf8 } from '../../../../src/dynamo/core/bytes/codec.ts'
-import {
-  actorOf,
-  replicaOf,
-  type PeerId,
-  type ReplicaId
-} from '../../../../src/dynamo/core/identifiers.ts'
+import type { PeerId, ReplicaId } from '../../../../src/dynamo/core/identifiers.ts'
+import { actorOf, replicaOf } from '../../../../src/dynamo/core/actor-names.ts'
 import { emptyContext, withDots } from '../../../../src/dynamo/core/versions/causal-context.ts'
 import type { Sibling } from '../../../../src/dynamo/core/versions/record.ts'
 import { decodeRow, rowKey } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'

@@ -13,7 +13,8 @@ import {
 import { descends } from '../../../../src/dynamo/core/versions/order.ts'
 import { withDot, mayFollow } from '../../../../src/dynamo/core/versions/coordinated-puts.ts'
 import { compareDots, formatDot, type Dot } from '../../../../src/dynamo/core/versions/dot.ts'
-import { type Actor, type ReplicaId, actorOf } from '../../../../src/dynamo/core/identifiers.ts'
+import type { Actor, ReplicaId } from '../../../../src/dynamo/core/identifiers.ts'
+import { actorOf } from '../../../../src/dynamo/core/actor-names.ts'
 import { counterMax } from '../../../../src/dynamo/core/limits.ts'
 import { sample } from '../../../setup/sample.ts'
 

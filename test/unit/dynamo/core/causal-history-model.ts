@@ -11,7 +11,8 @@ import {
   emptyContext,
   stampOf
 } from '../../../../src/dynamo/core/versions/causal-context.ts'
-import { type ReplicaId, type RequestId, actorOf } from '../../../../src/dynamo/core/identifiers.ts'
+import type { ReplicaId, RequestId } from '../../../../src/dynamo/core/identifiers.ts'
+import { actorOf } from '../../../../src/dynamo/core/actor-names.ts'
 import { contextActorsMax } from '../../../../src/dynamo/core/limits.ts'
 import type { Dot } from '../../../../src/dynamo/core/versions/dot.ts'
 import {

@@ -16,7 +16,7 @@ import {
 } from '../../../../src/dynamo/core/versions/record.ts'
 import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
 import type { ReplicaId, RequestId } from '../../../../src/dynamo/core/identifiers.ts'
-import { actorOf } from '../../../../src/dynamo/core/identifiers.ts'
+import { actorOf } from '../../../../src/dynamo/core/actor-names.ts'
 import { contextTokenActorsMax, counterMax } from '../../../../src/dynamo/core/limits.ts'
 import { sample } from '../../../setup/sample.ts'
 

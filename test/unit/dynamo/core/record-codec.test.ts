@@ -9,7 +9,8 @@ import {
   writeDot
 } from '../../../../src/dynamo/core/versions/context-codec.ts'
 import { isStoreError } from '../../../../src/dynamo/core/errors.ts'
-import { type ReplicaId, actorOf } from '../../../../src/dynamo/core/identifiers.ts'
+import type { ReplicaId } from '../../../../src/dynamo/core/identifiers.ts'
+import { actorOf } from '../../../../src/dynamo/core/actor-names.ts'
 import { counterMax, valueBytesMax } from '../../../../src/dynamo/core/limits.ts'
 import {
   emptyRecord,

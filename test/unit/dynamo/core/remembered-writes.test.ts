@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest'
-import { actorOf, type ReplicaId, type RequestId } from '../../../../src/dynamo/core/identifiers.ts'
+import type { ReplicaId, RequestId } from '../../../../src/dynamo/core/identifiers.ts'
+import { actorOf } from '../../../../src/dynamo/core/actor-names.ts'
 import {
   latestWritesMin,
   seriesMax,

@@ -13,7 +13,7 @@ import {
 import { viewOf, type MembershipView } from '../../../../src/dynamo/core/members/membership-view.ts'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
 import { Io } from '../../../../src/dynamo/protocol/machine/io.ts'
-import { memberKey } from '../../../../src/dynamo/protocol/machine/storage-layout.ts'
+import { memberKey } from '../../../../src/dynamo/protocol/membership/member-writer.ts'
 import {
   peerName,
   simulatedSigner,
