@@ -44,7 +44,7 @@ import { packedBytes } from './row-packing.ts'
 import { largeKeysMax, recover, type Recovered } from './recovery.ts'
 import { resultOf } from './requests.ts'
 import { abort, completion, unwatched } from './transactions.ts'
-import { rowsPerTaskMax, turn } from './turns.ts'
+import { bytesPerTaskMax, rowsPerTaskMax, turn } from './turns.ts'
 import { binaryKey, DamagedPage, readRows, type InMemory } from './stored-rows.ts'
 import { readScanChunk, type ScanChunk, type ChunkRequest } from './scan-chunks.ts'
 import { seal, type Write, type WriteAheadLog } from './write-ahead-log.ts'
@@ -263,8 +263,8 @@ export class IndexedDbDatabase {
   async commit(changes: ReadonlyMap<string, RowChange>, total: number): Promise<void> {
     const isDeleting = [...changes.values()].every(({ value }) => value === undefined)
     const { rows, large, freedSmallBytes } = splitBySize(changes)
-    // Encoding the rows of a large batch has filled this task.
-    if (rows.length > rowsPerTaskMax) await turn()
+    const largeBytes = large.reduce((sum, [, , row]) => sum + (row?.length ?? 0), 0)
+    if (rows.length > rowsPerTaskMax || largeBytes > bytesPerTaskMax) await turn()
     try {
       const bytes = rows.reduce((sum, row) => sum + packedBytes(row), freedSmallBytes)
       // Before a commit adds to the log, it does a share of the checkpoint's work. There are three
@@ -331,10 +331,9 @@ export class IndexedDbDatabase {
       if (hasSpace && !this.#hasReserve)
         meta.put(systemRandom().bytes(browserReserveBytes), 'reserve')
       if (hasSpace && this.hasLostRows) meta.delete('lost')
-      for (const [text, change] of large) {
+      for (const [text, change, row] of large) {
         if (hasSpace && change.damaged !== undefined) meta.put(change.damaged, binaryKey(text))
-        if (isLarge(bytesAfter(change)))
-          transaction.objectStore('large').put(storedRow(change), binaryKey(text))
+        if (row !== undefined) transaction.objectStore('large').put(row, binaryKey(text))
         else transaction.objectStore('large').delete(binaryKey(text))
       }
       onCommitted = rows && this.#log.append(transaction, rows, total)
@@ -347,8 +346,7 @@ export class IndexedDbDatabase {
     const stores = large.length > 0 ? ['log', 'large'] : ['log']
     const committed = this.#fencedWrite(stores, work, fence).then(() => {
       onCommitted?.()
-      for (const [text, change] of large)
-        if (!isLarge(bytesAfter(change))) this.#largeKeys?.delete(text)
+      for (const [text, , row] of large) if (row === undefined) this.#largeKeys?.delete(text)
     })
     if (large.length > 0)
       this.#largeCommit = committed
@@ -445,7 +443,11 @@ interface Commit {
    * absent, which hides an earlier small row with the same key.
    */
   readonly rows: readonly PackedRow[] | undefined
-  readonly large: readonly (readonly [text: string, change: RowChange])[]
+  readonly large: readonly (readonly [
+    text: string,
+    change: RowChange,
+    row?: Uint8Array | undefined
+  ])[]
   /** The accounted bytes of the storage after the commit. */
   readonly total: number
   /** False at the quota, where the commit must add as little as it can. */
@@ -463,9 +465,10 @@ function splitBySize(changes: ReadonlyMap<string, RowChange>): {
     text,
     isSmall(bytesAfter(change)) ? storedRow(change, pooledBytes) : undefined
   ])
-  const large = [...changes].filter(
-    ([, change]) => isLarge(change.bytesBefore) || isLarge(bytesAfter(change)) || change.damaged
-  )
+  const large: Commit['large'][number][] = []
+  for (const [text, change] of changes)
+    if (isLarge(bytesAfter(change))) large.push([text, change, storedRow(change)])
+    else if (isLarge(change.bytesBefore) || change.damaged) large.push([text, change])
   let freedSmallBytes = 0
   for (const { value, bytesBefore } of changes.values())
     if (value === undefined && isSmall(bytesBefore)) freedSmallBytes += bytesBefore
