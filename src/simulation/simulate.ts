@@ -330,7 +330,9 @@ class Simulation {
         const problem = oversized(message, partBytesMax)
         if (from !== to && problem !== undefined) this.#found(problem)
         this.#deletes?.sent(from, to, message)
-        if (message.type === 'replicate') this.#checks.sawRecord(message.key, message.record)
+        if (message.type === 'replicate')
+          for (const { key, record } of [message, ...message.more])
+            this.#checks.sawRecord(key, record)
       },
       reported: (peer, event) => {
         this.#conduct.reported(peer, event)

@@ -6,6 +6,7 @@
 import type { StoredRecord } from '../../dynamo/core/versions/record.ts'
 import { bytesAtHand } from '../../dynamo/core/versions/record-excerpts.ts'
 import type { Message } from '../../dynamo/protocol/wire/messages.ts'
+import { copiesIn } from '../../dynamo/protocol/wire/pages.ts'
 
 /** Describes the violation if the message carries too large a part, or returns `undefined`. */
 export function oversized(message: Message, partBytesMax: number): string | undefined {
@@ -17,6 +18,7 @@ export function oversized(message: Message, partBytesMax: number): string | unde
 
 function recordsOf(message: Message): readonly StoredRecord[] {
   if (message.type === 'handoff') return message.entries.map(({ record }) => record)
+  if (message.type === 'replicate') return copiesIn(message).map(({ record }) => record)
   return 'record' in message && message.record !== undefined ? [message.record] : []
 }
 

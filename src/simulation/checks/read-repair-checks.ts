@@ -46,7 +46,7 @@ export class ReadRepairChecks {
   /** When a peer last sent a write of a key, or was sent its result. */
   readonly #wroteMs = new Map<string, number>()
   /** The key of each forwarded put, by sender and request number. */
-  readonly #forwardedKeys = new Map<string, string>()
+  readonly #forwardedKeys = new Map<string, readonly string[]>()
 
   constructor(dependencies: ReadRepairDependencies) {
     this.#dependencies = dependencies
@@ -59,15 +59,16 @@ export class ReadRepairChecks {
       this.#fetchedKeys.set(`${from} ${message.id}`, toMapKey(message.key))
     else if (message.type === 'fetched') this.#recordReply(to, from, message.id, message.record)
     else if (message.type === 'put-result')
-      this.#recordWrite(to, this.#forwardedKeys.get(`${to} ${message.id}`))
-    else if (message.type === 'forward-put' || message.type === 'replicate')
-      this.#recordWrite(from, toMapKey(message.key))
-    if (message.type === 'forward-put')
-      this.#forwardedKeys.set(`${from} ${message.id}`, toMapKey(message.key))
+      this.#recordWrites(to, this.#forwardedKeys.get(`${to} ${message.id}`) ?? [])
+    else if (message.type === 'forward-put' || message.type === 'replicate') {
+      const keys = [message, ...message.more].map(({ key }) => toMapKey(key))
+      this.#recordWrites(from, keys)
+      if (message.type === 'forward-put') this.#forwardedKeys.set(`${from} ${message.id}`, keys)
+    }
   }
 
-  #recordWrite(peer: PeerId, key: string | undefined): void {
-    if (key !== undefined)
+  #recordWrites(peer: PeerId, keys: readonly string[]): void {
+    for (const key of keys)
       this.#wroteMs.set(`${peer} ${key}`, this.#dependencies.cluster.time.nowMs)
   }
 

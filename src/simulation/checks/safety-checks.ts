@@ -39,6 +39,7 @@ import { isWhole } from '../../dynamo/core/versions/record-values.ts'
 import { contextActorsMax } from '../../dynamo/core/limits.ts'
 import type { BatchOperation } from '../../dynamo/protocol/machine/effect.ts'
 import type { Message } from '../../dynamo/protocol/wire/messages.ts'
+import { copiesIn, statusesIn } from '../../dynamo/protocol/wire/pages.ts'
 import { keyOfRow } from '../../dynamo/protocol/machine/storage-layout.ts'
 import type { CausalHistory, TrueWrite } from './causal-history.ts'
 import type { ListAnswer, PutAnswer } from '../cluster/client-call.ts'
@@ -388,17 +389,19 @@ export class SafetyChecks {
    */
   sent(from: PeerId, to: PeerId, message: Message): void {
     if (message.type === 'replicate') {
-      this.#checkWrittenOnce(from, message.key, message.record, false)
-      this.#storeRequests.set(`${from}>${to} ${message.id}`, [[message.key, message.record]])
+      const copies = copiesIn(message).map(({ key, record }) => [key, record] as const)
+      for (const [key, record] of copies) this.#checkWrittenOnce(from, key, record, false)
+      this.#storeRequests.set(`${from}>${to} ${message.id}`, copies)
     }
     if (message.type === 'handoff')
       this.#storeRequests.set(
         `${from}>${to} ${message.id}`,
         message.entries.map(({ key, record }) => [key, record])
       )
-    else if (message.type === 'replicated' && message.status === 'ok')
-      this.#checkAcknowledgement(to, from, message.id, [0])
-    else if (message.type === 'handed-off')
+    else if (message.type === 'replicated') {
+      const stored = statusesIn(message).flatMap((status, at) => (status === 'ok' ? [at] : []))
+      this.#checkAcknowledgement(to, from, message.id, stored)
+    } else if (message.type === 'handed-off')
       this.#checkAcknowledgement(to, from, message.id, message.stored)
     for (const oldest of this.#storeRequests.keys()) {
       if (this.#storeRequests.size <= STORE_REQUESTS_MAX) break

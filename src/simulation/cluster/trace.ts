@@ -50,6 +50,12 @@ export class Trace {
 
 /** A message in one line. */
 export function describeMessage(message: Message): string {
+  const others = 'more' in message && Array.isArray(message.more) ? message.more.length : 0
+  return describeFirst(message) + (others > 0 ? ` and ${others} more` : '')
+}
+
+/** Of a page of writes, this describes the first. */
+function describeFirst(message: Message): string {
   switch (message.type) {
     case 'forward-put':
       return (

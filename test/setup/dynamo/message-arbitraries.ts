@@ -187,34 +187,70 @@ const listState = fc.record({ sum: fc.nat({ max: 2 ** 48 - 1 }), atMs: fc.nat() 
 const someState = fc.option(listState, { nil: undefined })
 const items = fc.uint8Array({ maxLength: 60 })
 
+const fewOf = <Item>(item: fc.Arbitrary<Item>) => fc.array(item, { maxLength: 2 })
+
 /** Messages by type; the compiler checks that none is missing. */
 export const messagesByType: {
   readonly [Type in Message['type']]: fc.Arbitrary<Extract<Message, { readonly type: Type }>>
 } = {
-  'forward-put': fc.record({
-    type: fc.constant('forward-put'),
-    id,
-    key,
-    seen: fc.record({ context, writes: fc.array(fc.record({ request, dot }), { maxLength: 8 }) }),
-    value,
-    request,
-    w: fc.integer({ min: 1, max: 16 }),
-    sloppy: fc.boolean(),
-    isUpdate: fc.boolean(),
-    patienceMs: fc.nat(5000),
-    isHedge: fc.boolean(),
-    timeToExceed: fc.nat(),
-    arriveByMs: fc.nat(),
-    madeAtMs: fc.nat(),
-    series: fc.array(request, { maxLength: 8 }),
-    author: fc.option(fc.uint8Array({ maxLength: 40 }), { nil: undefined }),
-    turn: fc.option(hex(8), { nil: undefined }),
-    after: fc.array(hex(8), { maxLength: 8 }),
-    expiresAtMs: fc.nat(),
-    timeoutMs: fc.integer({ min: 1, max: 600_000 })
-  }),
+  'forward-put': fc
+    .record({
+      type: fc.constant('forward-put'),
+      id,
+      key,
+      seen: fc.record({ context, writes: fc.array(fc.record({ request, dot }), { maxLength: 8 }) }),
+      value,
+      request,
+      w: fc.integer({ min: 1, max: 16 }),
+      sloppy: fc.boolean(),
+      isUpdate: fc.boolean(),
+      patienceMs: fc.nat(5000),
+      isHedge: fc.boolean(),
+      timeToExceed: fc.nat(),
+      arriveByMs: fc.nat(),
+      madeAtMs: fc.nat(),
+      series: fc.array(request, { maxLength: 8 }),
+      author: fc.option(fc.uint8Array({ maxLength: 40 }), { nil: undefined }),
+      turn: fc.option(hex(8), { nil: undefined }),
+      after: fc.array(hex(8), { maxLength: 8 }),
+      expiresAtMs: fc.nat(),
+      timeoutMs: fc.integer({ min: 1, max: 600_000 }),
+      more: fewOf(
+        fc.record({
+          key,
+          seen: fc.record({ context, writes: fewOf(fc.record({ request, dot })) }),
+          value,
+          request,
+          isUpdate: fc.boolean(),
+          expiresAtMs: fc.nat(),
+          madeAtMs: fc.nat(),
+          series: fewOf(request),
+          timeToExceed: fc.nat()
+        })
+      )
+    })
+    .map(put => (put.more.length === 0 ? put : { ...put, turn: undefined, after: [] })),
   'put-result': fc.record({
     type: fc.constant('put-result'),
+    more: fewOf(
+      fc.record({
+        status: fc.constantFrom(...putStatuses),
+        dot: fc.option(dot, { nil: undefined }),
+        siblings: fc.nat(),
+        stamp: fc.nat(),
+        wallTime: fc.nat(),
+        reason: fc.option(fc.uint8Array({ maxLength: 40 }), { nil: undefined }),
+        quorum: fc.option(
+          fc.record({
+            acknowledged: peers,
+            hinted: peers,
+            n: fc.nat(16),
+            isOverload: fc.boolean()
+          }),
+          { nil: undefined }
+        )
+      })
+    ),
     id,
     status: fc.constantFrom(...putStatuses),
     dot: fc.option(dot, { nil: undefined }),
@@ -234,9 +270,10 @@ export const messagesByType: {
     record,
     hintFor: peers,
     isOwn: fc.boolean(),
-    timeoutMs: fc.nat(600_000)
+    timeoutMs: fc.nat(600_000),
+    more: fewOf(fc.record({ key, record }))
   }),
-  replicated: fc.record({ type: fc.constant('replicated'), id, status }),
+  replicated: fc.record({ type: fc.constant('replicated'), id, status, more: fewOf(status) }),
   fetch: fc.record({
     type: fc.constant('fetch'),
     id,

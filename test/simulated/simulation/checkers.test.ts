@@ -254,6 +254,7 @@ describe('the safety checks of the true history', () => {
     const copy = record([1, 1, 'one'])
     const ask = {
       type: 'replicate',
+      more: [],
       id: 7,
       key: encodeUtf8('k'),
       record: copy,
@@ -262,7 +263,7 @@ describe('the safety checks of the true history', () => {
       timeoutMs: 0
     } as const
     checks.sent('ben' as PeerId, peer, ask)
-    checks.sent(peer, 'ben' as PeerId, { type: 'replicated', id: 7, status: 'ok' })
+    checks.sent(peer, 'ben' as PeerId, { type: 'replicated', more: [], id: 7, status: 'ok' })
     expect(checks.problems).toEqual([expect.stringContaining('holds k durably before it does')])
     checks.becameDurable(peer, [
       {
@@ -271,7 +272,7 @@ describe('the safety checks of the true history', () => {
         value: encodeRow({ epoch: 1, minted: 1, record: copy })
       }
     ])
-    checks.sent(peer, 'ben' as PeerId, { type: 'replicated', id: 7, status: 'ok' })
+    checks.sent(peer, 'ben' as PeerId, { type: 'replicated', more: [], id: 7, status: 'ok' })
     expect(checks.problems).toHaveLength(1)
   })
 })

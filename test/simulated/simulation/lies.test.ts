@@ -80,7 +80,7 @@ test.each(['quorum', 'too-many-siblings', 'full', 'overloaded', 'forbidden'] as 
     const [, owner = liar.peer, , outsider = liar.peer] = cluster.preferenceList(key)
     cluster.withholds = ({ to, message }, from) => {
       if (to !== liar.peer || message.type !== 'forward-put') return false
-      liar.send(from, { type: 'put-result', id: message.id, status, ...nothingWritten })
+      liar.send(from, { type: 'put-result', more: [], id: message.id, status, ...nothingWritten })
       return true
     }
     expect((await cluster.put(outsider, key, 'honest')).status).toBe('ok')

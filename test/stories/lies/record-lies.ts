@@ -74,6 +74,7 @@ async function forgedEpochs(scene: LieScene): Promise<void> {
   }
   liar.send(first, {
     type: 'forward-put',
+    more: [],
     patienceMs: 0,
     isHedge: false,
     timeToExceed: 0,

@@ -109,6 +109,12 @@ export const outboxWritesMax = 100_000
 export const outboxBytesMax: number = 64 * 1024 * 1024
 /** Writes of the outbox that are being sent at the same time; further ones wait. */
 export const outboxInFlightMax = 256
+/** Puts that share one request, a *page*; further ones begin the next page. */
+export const pagePutsMax = 64
+/** Bytes of the keys and values of such a page. */
+export const pageBytesMax: number = 32 * 1024
+/** A put with a larger value has a request of its own. */
+export const pagedValueBytesMax = 4096
 /**
  * Unacknowledged writes that a pipelined write can name as its predecessors; past it the write is
  * sent when they are acknowledged.

@@ -45,7 +45,9 @@ export function isClientRequest(message: Message): message is ClientRequest {
 export function isGranted(grants: readonly Grant[], request: ClientRequest): boolean {
   switch (request.type) {
     case 'forward-put':
-      return grantsKey(grants, 'write', request.key)
+      // Each put of a page is authorised by itself (`../requests/replica-server.ts`), so that one
+      // without a grant does not stop the others.
+      return [request, ...request.more].some(({ key }) => grantsKey(grants, 'write', key))
     case 'fetch':
       // A `fetch` that waits is a watch, which may be of a whole list.
       return request.isList && request.waitMs > 0

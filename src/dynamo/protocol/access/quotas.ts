@@ -118,6 +118,7 @@ export class Quotas {
    */
   #weightOf(request: ClientRequest): number {
     if (request.type === 'handoff') return request.entries.length
+    if (request.type === 'forward-put') return 1 + request.more.length
     // A `fetch` with `waitMs` above 0 renews a watch, and is no read.
     const isRead =
       request.type === 'fetch-range' || (request.type === 'fetch' && request.waitMs === 0)
@@ -134,7 +135,11 @@ export class Quotas {
 }
 
 function writtenBytesOf(request: ClientRequest): number {
-  if (request.type === 'forward-put') return request.key.length + (request.value?.length ?? 0)
+  if (request.type === 'forward-put')
+    return [request, ...request.more].reduce(
+      (sum, { key, value }) => sum + key.length + (value?.length ?? 0),
+      0
+    )
   return request.type === 'handoff'
     ? request.entries.reduce((sum, { key, record }) => sum + key.length + bytesAtHand(record), 0)
     : 0

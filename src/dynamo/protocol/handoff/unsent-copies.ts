@@ -23,7 +23,7 @@ interface UnsentDependencies extends Pick<
 > {
   readonly self: PeerId
   readonly status: MemberStatus
-  readonly coordinator: { readonly open: { readonly size: number } }
+  readonly coordinator: { readonly size: number }
   readonly absence: {
     readonly vouchers: { readonly all: ReadonlyMap<PeerId, ReadonlySet<number>> }
   }
@@ -79,7 +79,7 @@ export class UnsentCopies extends Machine<UnsentDependencies> {
     // The count adds up the puts that this peer is still coordinating, the hinted keys that are
     // only here, and the keys of the partitions that no other owner has. A partition that seems
     // empty counts as one record if an unfinished or failed write may have left a key in it.
-    let count = coordinator.open.size + onlyHere.length
+    let count = coordinator.size + onlyHere.length
     for (const [partition, others] of otherOwners.entries())
       if (others.length === 0 && !index.isSurelyEmpty(partition))
         count += Math.max(index.sizeOf(partition), 1)

@@ -12,7 +12,7 @@
  */
 import type { PeerId, RequestId } from '../../core/identifiers.ts'
 import type { StoredRecord, WholeRecord } from '../../core/versions/record.ts'
-import type { KeyCopy, Message, MessageOf } from '../wire/messages.ts'
+import type { KeyCopy, Message, PutAnswer } from '../wire/messages.ts'
 import type { MoveProgress } from './move-progress.ts'
 import type { Misconduct } from './misconduct.ts'
 
@@ -71,7 +71,7 @@ export interface RangeOutcome extends QuorumOutcome {
   readonly hadDigests: boolean
 }
 
-export interface PutOutcome extends Omit<MessageOf<'put-result'>, 'type' | 'id'> {
+export interface PutOutcome extends PutAnswer {
   readonly kind: 'put'
   /** False when the write certainly did not happen and will not. */
   readonly mayHaveHappened: boolean

@@ -13,6 +13,7 @@ import { highestStamp } from '../../core/versions/causal-context.ts'
 import type { StoredRecord } from '../../core/versions/record.ts'
 import type { Misconduct } from '../machine/misconduct.ts'
 import type { KeyCopy, Message } from '../wire/messages.ts'
+import { copiesIn } from '../wire/pages.ts'
 
 type Forgery = Pick<Misconduct, 'kind' | 'evidence'> & { readonly key?: Uint8Array | undefined }
 
@@ -29,7 +30,7 @@ export function forgeryIn(message: Message): Forgery | undefined {
           key: message.key
         }
       // `isOwn` says that the sender has just made this write, so it has one sibling.
-      return inRecord(message.record, message.isOwn ? 1 : heldSiblingsMax, message.key)
+      return inCopies(copiesIn(message), message.isOwn ? 1 : heldSiblingsMax)
     case 'fetched':
       return message.record && inRecord(message.record, heldSiblingsMax)
     case 'fetched-range':
@@ -39,7 +40,7 @@ export function forgeryIn(message: Message): Forgery | undefined {
       // replica can hold. So their number is not checked here.
       return inCopies(message.entries, Number.POSITIVE_INFINITY)
     case 'put-result':
-      return inStamp(message.stamp)
+      return inStamp(message.more.reduce((most, { stamp }) => Math.max(most, stamp), message.stamp))
     case 'ping':
     case 'pong':
       return message.timeMs < forgedMin

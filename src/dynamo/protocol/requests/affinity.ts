@@ -52,12 +52,12 @@ export class Affinity {
     return pins.find(pin => pin !== undefined && nowMs < pin.untilMs)?.peer
   }
 
-  forwarded(nowMs: number, key: Uint8Array, to: PeerId): void {
-    this.#keys.set(toMapKey(key), { peer: to, untilMs: nowMs + affinityMs })
+  forwarded(nowMs: number, mapKey: string, to: PeerId): void {
+    this.#keys.set(mapKey, { peer: to, untilMs: nowMs + affinityMs })
   }
 
-  acknowledged(nowMs: number, key: Uint8Array, by: PeerId, sentAtMs: number): void {
-    this.forwarded(nowMs, key, by)
+  acknowledged(nowMs: number, mapKey: string, by: PeerId, sentAtMs: number): void {
+    this.forwarded(nowMs, mapKey, by)
     this.#acknowledgedAtMs = nowMs
     // The first reply to a put that was sent after the old pin expired sets the new pin. Puts from
     // before went to the old coordinator, which would win every time if their replies counted.

@@ -42,11 +42,10 @@ import type { Islands } from '../access/islands.ts'
 import { Machine } from '../machine/io.ts'
 import { ownersOf } from '../partition/routing.ts'
 import type { Admits } from '../replica/replica-operation.ts'
-import { type PutCall, nothingWritten } from '../wire/messages.ts'
+import { type PutAnswer, type PutCall, nothingWritten } from '../wire/messages.ts'
 import { lateWriteVerdict } from './late-edits.ts'
 import type { OpenReads } from './open-reads.ts'
 import type { OpenPutsDependencies } from './open-puts.ts'
-import type { PutAnswer } from './put-coordinator.ts'
 import { meetsUnreadExpiry, unreadExpiryVerdict } from './unread-expiry.ts'
 
 export interface CheckedPutsDependencies extends OpenPutsDependencies {

@@ -41,14 +41,14 @@ export class FailoverBudget extends Machine {
     this.#tokens = Math.min(this.#tokens + earned.perPut, this.#tokensMax)
   }
 
-  /** Spends a token for one failover. Returns false if there is none. */
-  take(): boolean {
+  /** Spends a token for each of a page's `puts`. Returns false if there are too few. */
+  take(puts: number): boolean {
     const byTime = (this.nowMs - this.#takenAtMs) * earned.perMs
     this.#takenAtMs = this.nowMs
     this.#tokens = Math.min(this.#tokens + byTime, this.#tokensMax)
-    const hasToken = this.#tokens >= 1
-    if (hasToken) this.#tokens -= 1
+    const hasTokens = this.#tokens >= puts
+    if (hasTokens) this.#tokens -= puts
     else this.io.count('shed.failover')
-    return hasToken
+    return hasTokens
   }
 }

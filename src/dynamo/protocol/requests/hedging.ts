@@ -50,14 +50,14 @@ export class HedgeBudget {
   }
 
   /**
-   * Takes a token, or returns false. A coordinator may hang with more puts open than there are
+   * Takes a token for each of a page's `puts`, or returns false. A coordinator may hang with more puts open than there are
    * tokens. If another owner is known to be quick, the ring is not overloaded, and hedging them all
    * is safe. The caller then passes `mayBorrow`, and the bucket goes into debt, which later puts
    * pay back.
    */
-  take(mayBorrow: boolean): boolean {
-    if (this.#tokens < (mayBorrow ? 1 - budget.most : 1)) return false
-    this.#tokens -= 1
+  take(puts: number, mayBorrow: boolean): boolean {
+    if (this.#tokens < (mayBorrow ? puts - budget.most : puts)) return false
+    this.#tokens -= puts
     return true
   }
 }

@@ -1,5 +1,5 @@
 /**
- * All puts that this peer coordinates. Each gets a `PutCoordinator`, unless it is a retry of a put
+ * All puts that this peer coordinates. Each joins a `PutCoordinator`, unless it is a retry of a put
  * that is under way here, or was acknowledged lately. An overloaded server refuses the put.
  */
 import { toMapKey } from '../../core/bytes/bytes.ts'
@@ -10,11 +10,11 @@ import { rememberedRequestsMax } from '../../core/limits.ts'
 import { Machine } from '../machine/io.ts'
 import { partitionOfKey } from '../partition/routing.ts'
 import type { ReplicaOperations } from '../replica/replica-operation.ts'
-import { nothingWritten, type PutCall } from '../wire/messages.ts'
+import { nothingWritten, type PutAnswer, type PutCall } from '../wire/messages.ts'
 import { unchecked, WriteCommit, type LocalCommit, type PutCheck } from './local-commit.ts'
 import {
+  CoordinatedPut,
   PutCoordinator,
-  type PutAnswer,
   type PutCoordinatorDependencies
 } from './put-coordinator.ts'
 import { quorumIn } from './quorum-request.ts'
@@ -29,7 +29,7 @@ export interface OpenPutsDependencies extends PutCoordinatorDependencies {
 }
 
 export class OpenPuts extends Machine<OpenPutsDependencies> {
-  /** The puts under way, by message id. */
+  /** The pages of puts under way, by message id. */
   readonly open: InFlightMap<number, PutCoordinator> = new InFlightMap()
   /** Answers of acknowledged puts, by request and key. */
   readonly remembered: RecentMap<string, PutAnswer> = new RecentMap(rememberedRequestsMax)
@@ -43,7 +43,14 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
    */
   hasDiskFailed = false
   /** The puts under way by their *name*, which is the request id followed by the key. */
-  readonly #byName = new InFlightMap<string, PutCoordinator>()
+  readonly #byName = new InFlightMap<string, CoordinatedPut>()
+  /** During {@link together}, the pages that further puts may join. */
+  #gathering: PutCoordinator[] | undefined
+
+  /** The number of puts under way. */
+  get size(): number {
+    return [...this.open.values()].reduce((sum, { size }) => sum + size, 0)
+  }
 
   /**
    * The cluster time at which the oldest open put began, or the present time if none is open. Each
@@ -59,6 +66,18 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
     return (
       oldest?.isBeingWritten === true && this.nowMs > (oldest.startedMs + oldest.deadlineMs) / 2
     )
+  }
+
+  /** The puts that `begin` starts share their pages. One that has to wait first gets its own. */
+  together(begin: () => void): void {
+    const outer = this.#gathering
+    const pages: PutCoordinator[] = (this.#gathering = [])
+    try {
+      begin()
+    } finally {
+      this.#gathering = outer
+      for (const page of pages) page.close()
+    }
   }
 
   /**
@@ -93,7 +112,7 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
       return repeated(remembered)
     if (
       underway?.isSettled === false &&
-      underway.tally.needed === quorumFor(underway.firstOwners.length)
+      underway.page.tally.needed === quorumFor(underway.page.firstOwners.length)
     )
       return void underway.callers.push(repeated)
     // A retry of a write that still waits for the disk adds nothing to the backlog.
@@ -104,18 +123,24 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
     // writes stay a small share of the load.
     this.dependencies.fallbacks.earn()
     const commit = new WriteCommit(this.dependencies, put.request, check)
-    const coordination = new PutCoordinator(this.dependencies, {
-      from,
-      put,
-      name,
-      partition,
-      commit
-    })
-    coordination.callers.push(done)
-    this.lastMs = coordination.startedClusterMs
-    this.open.set(coordination.id, coordination)
-    this.#byName.set(name, coordination)
-    coordination.start()
+    const gathering = this.#gathering
+    let page = gathering?.find(each => each.takes(from, put, partition))
+    if (page === undefined) {
+      page = this.#newPage(from, put, partition)
+      gathering?.push(page)
+    }
+    const coordinated = new CoordinatedPut(page, put.key, name)
+    coordinated.callers.push(done)
+    this.lastMs = page.startedClusterMs
+    this.#byName.set(name, coordinated)
+    page.add(coordinated, put, commit)
+    if (gathering === undefined) page.close()
+  }
+
+  #newPage(from: PeerId, first: PutCall, partition: number): PutCoordinator {
+    const page = new PutCoordinator(this.dependencies, from, first, partition)
+    this.open.set(page.id, page)
+    return page
   }
 
   /**
@@ -127,21 +152,19 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
   startCompanion(put: PutCall, commit: LocalCommit, onStored: (() => void) | undefined): void {
     const { routing } = this.dependencies
     const partition = partitionOfKey(routing.ring(), put.key)
-    const coordination = new PutCoordinator(this.dependencies, {
-      from: routing.self,
-      put,
-      name: '',
-      partition,
-      commit
-    })
-    this.open.set(coordination.id, coordination)
+    const page = this.#newPage(routing.self, put, partition)
+    const coordinated = new CoordinatedPut(page, put.key, '')
     if (onStored !== undefined)
-      coordination.callers.push(({ status }) => (status === 'ok' ? onStored() : undefined))
-    coordination.start()
+      coordinated.callers.push(({ status }) => (status === 'ok' ? onStored() : undefined))
+    page.add(coordinated, put, commit)
+    page.close()
   }
 
-  ended(coordination: PutCoordinator, name: string): void {
-    this.open.delete(coordination.id)
-    if (this.#byName.get(name) === coordination) this.#byName.delete(name)
+  putEnded(put: CoordinatedPut): void {
+    if (this.#byName.get(put.name) === put) this.#byName.delete(put.name)
+  }
+
+  pageEnded({ id }: PutCoordinator): void {
+    this.open.delete(id)
   }
 }

@@ -10,31 +10,39 @@
  * So an acknowledged write is on its way to every owner. Past the limit of hints, anti-entropy takes
  * over. The class below has these four steps in order, and then the changes of membership.
  *
+ * One coordinator serves a whole *page* of puts of one partition (`put-pages.ts`). They share their
+ * messages, their deadline and their tally, and each gets its own dot and answer. If a peer takes
+ * only some of them, it is replaced as if it had refused all, and still counts for those it took.
+ *
  * The *tally* says which peers were asked, are pending, or have acknowledged. A put is *settled*
  * once its caller has the answer, and *ends* once no reply is pending. While the membership changes
  * there are two rings, the *serving* one and the *next*, and the owners of both get the write.
  */
-import { filtered, none, without } from '../../core/containers/short-list.ts'
+import { appended, filtered, none, without } from '../../core/containers/short-list.ts'
 import { assert } from '../../core/errors.ts'
 import type { PeerId } from '../../core/identifiers.ts'
-import { ask, isShort, wasAsked } from '../../core/quorum-tally.ts'
+import { pagePutsMax } from '../../core/limits.ts'
+import { acknowledge, ask, isShort, wasAsked, type QuorumTally } from '../../core/quorum-tally.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { hintsStored } from '../handoff/hint-index.ts'
 import type { HintedHandoff } from '../handoff/hinted-handoff.ts'
 import type { AdmissionControl } from '../machine/admission-control.ts'
-import type { Effect } from '../machine/effect.ts'
 import { spawn } from '../machine/task.ts'
 import type { ClusterTime } from '../membership/cluster-time.ts'
 import { firstReachable, waits } from '../partition/routing.ts'
 import type { MintedWrite } from '../replica/replica-operation.ts'
 import type { UnsharedWrites } from '../serverless/unshared-writes.ts'
 import {
+  type KeyCopy,
   type MessageOf,
+  type PutAnswer,
   type PutCall,
   type PutStatus,
   type ReplicaStatus,
   nothingWritten
 } from '../wire/messages.ts'
+import { collecting, copiesIn, readsPages, replicatedOf, statusesIn } from '../wire/pages.ts'
+import type { WireVersions } from '../wire/versions.ts'
 import type { DeferredCopies } from './deferred-copies.ts'
 import type { FailoverBudget } from './failover-budget.ts'
 import type { LoadShedding } from './load-shedding.ts'
@@ -45,8 +53,6 @@ import { assertQuorum, hasWriteQuorum } from './write-quorum.ts'
 
 /** A larger value is not sent back to the peer that forwarded it, because that peer still has it. */
 const echoedValueBytesMax = 4096
-
-export type PutAnswer = Omit<MessageOf<'put-result'>, 'type' | 'id'>
 
 export interface PutCoordinatorDependencies extends RequestDependencies {
   readonly inspector: { wrote(key: Uint8Array, siblings: number): void } | undefined
@@ -59,35 +65,61 @@ export interface PutCoordinatorDependencies extends RequestDependencies {
   readonly coordinator: {
     hasDiskFailed: boolean
     readonly remembered: { set(name: string, answer: PutAnswer): void }
-    ended(put: PutCoordinator, name: string): void
+    putEnded(put: CoordinatedPut): void
+    pageEnded(page: PutCoordinator): void
   }
+  readonly wireVersions: WireVersions
   readonly deferredCopies: DeferredCopies
   readonly unshared: UnsharedWrites
 }
 
-interface CoordinatedPut {
-  /** The caller's peer. */
-  readonly from: PeerId
-  readonly put: PutCall
+/** One put of a page. */
+export class CoordinatedPut {
+  readonly page: PutCoordinator
+  readonly key: Uint8Array
   /** The name under which a retry finds this put. */
   readonly name: string
-  readonly partition: number
-  readonly commit: LocalCommit
-}
-
-/** One put, from its start until every owner has the write or a hint for it exists. */
-export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
-  readonly replyType = 'replicated'
   /** The callbacks that wait for the answer. A retry of the same put adds one. */
   readonly callers: ((answer: PutAnswer) => void)[] = []
+  write: MintedWrite | undefined
+  isSettled = false
+  /** True if the local replica has not stored it. */
+  isRefused = false
+  /** The peers that have stored this write, although they have refused others of its page. */
+  takenBy: readonly PeerId[] = none
+
+  constructor(page: PutCoordinator, key: Uint8Array, name: string) {
+    this.page = page
+    this.key = key
+    this.name = name
+  }
+}
+
+/** The part of an answer that is the same for all puts with the same tally. */
+type Verdict = Pick<PutAnswer, 'status' | 'acknowledged' | 'hinted' | 'isOverload'>
+
+/** A page of puts, from its start until every owner has each write or a hint for it exists. */
+export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
+  readonly replyType = 'replicated'
   readonly startedClusterMs: number = this.dependencies.time.at(this.io.now)
   /** Owners in the next ring when the put began. */
   readonly firstOwners: readonly PeerId[] = this.dependencies.routing.ring().owners(this.partition)
   readonly id: number = this.expect<'replicated'>(this)
+  /** The caller's peer. */
   readonly #from: PeerId
+  /** The first put. It stands for all in the fields that they share. */
   readonly #put: PutCall
-  readonly #name: string
-  readonly #commit: LocalCommit
+  /** Once a message has left, this list stays as it is, because the replies go by its order. */
+  #puts: CoordinatedPut[] = []
+  /** How many puts still lack their dot, how many are not durable here yet, and how many will be. */
+  readonly #count = { unminted: 0, unstored: 0, taken: 0 }
+  /** True until {@link close}, while further puts may join. */
+  #isGathering = true
+  #mayDeferCopies = true
+  /** True if the writes are replicated only once they are durable here. */
+  #waitsForDisk = false
+  /** True if the disk here has failed for one of the puts. */
+  #hasDiskFailed = false
   /**
    * `recipients` maps each peer that is sent the write to the owners for which it gets that copy:
    * itself if it is an owner, and the absent owner if it is a fallback. `ownHints` are the owners
@@ -98,7 +130,6 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
   #everOwners = this.owners
   /** Owners that do not know yet that they are owners, because their ring is older. */
   readonly #unawareOwners: PeerId[] = []
-  #write: MintedWrite | undefined
   #isReplicating = false
   /** True once a peer has refused its copy because it was overloaded. */
   #wasShed = false
@@ -110,16 +141,30 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
 
   constructor(
     dependencies: PutCoordinatorDependencies,
-    { from, put, name, partition, commit }: CoordinatedPut
+    from: PeerId,
+    put: PutCall,
+    partition: number
   ) {
     super(dependencies, partition, put.w, put.timeoutMs)
     this.#from = from
     this.#put = put
-    this.#name = name
-    this.#commit = commit
     this.#plan = sendingPlan(dependencies.routing, partition, put.sloppy)
     this.#callerHasValue =
       from !== dependencies.routing.self && (put.value?.length ?? 0) > echoedValueBytesMax
+    this.tally = ask(this.tally, dependencies.routing.self)
+    this.reviewBy(this.waitUntilMs)
+  }
+
+  get size(): number {
+    return this.#puts.length
+  }
+
+  /** True if the put may join this page, which must still be gathering. */
+  takes(from: PeerId, { w, sloppy, timeoutMs }: PutCall, partition: number): boolean {
+    const first = this.#put
+    const isAlike = w === first.w && sloppy === first.sloppy && timeoutMs === first.timeoutMs
+    const hasSpace = this.#puts.length < pagePutsMax && !this.#callerHasValue
+    return isAlike && hasSpace && from === this.#from && partition === this.partition
   }
 
   /**
@@ -133,25 +178,36 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
   // Step 1: version the write, and store it locally.
 
   /** The write's new event in the vector clock is its *dot*, which the local replica *mints*. */
-  start(): void {
+  add(put: CoordinatedPut, call: PutCall, commit: LocalCommit): void {
     const { routing, hints, coordinator, unshared, inspector } = this.dependencies
-    const { key } = this.#put
+    const { key } = put
     let { ownHints } = this.#plan
-    this.tally = ask(this.tally, routing.self)
-    this.reviewBy(this.waitUntilMs)
-    this.#commit.mint(this.#from, this.#put, {
+    this.#puts.push(put)
+    this.#count.unminted += 1
+    this.#count.unstored += 1
+    this.#count.taken += 1
+    this.#mayDeferCopies &&= commit.mayDeferCopies && this.#puts.length === 1
+    commit.mint(this.#from, call, {
       minted: (write, record) => {
-        this.#write = write
+        // The replica runs a refused operation again if the key's copy is being dropped.
+        if (put.isRefused) return none
+        put.write = write
+        this.#count.unminted -= 1
         ownHints = hints.toHint(ownHints, key, record)
         inspector?.wrote(key, write.siblings)
-        // Step 2 usually begins now, so that all N disks write at the same time. It waits for the
-        // local disk if that disk has failed lately. It also waits if the write is not `'alone'` in
-        // its commit, because the app has added further writes, such as a history record. If that
-        // commit failed here, other peers could be left with the history of a write that never
-        // happened.
-        if (this.#commit.complete(write.dot) === 'alone' && !coordinator.hasDiskFailed)
-          this.#replicate()
-        return acknowledgement(routing.self, this.id, key, ownHints)
+        // Step 2 usually begins with the last dot, so that all N disks write at the same time. It
+        // waits for the local disk if that disk has failed lately. It also waits if a write is not
+        // `'alone'` in its commit, because the app has added further writes, such as a history
+        // record. If that commit failed here, other peers could be left with the history of a write
+        // that never happened.
+        if (commit.complete(write.dot) !== 'alone' || coordinator.hasDiskFailed)
+          this.#waitsForDisk = true
+        this.#replicateIfMinted()
+        const message = replicatedOf(this.id, ['ok'])
+        return [
+          { kind: 'send', to: routing.self, lane: 'request', message },
+          ...hintsStored(ownHints, key)
+        ]
       },
       // An owner stores the write in any case. A coordinator that is no owner refuses it if its
       // hints would exceed their limit.
@@ -166,72 +222,141 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
         const marks = this.#from === routing.self ? unshared.began(this.id, key) : none
         return marks === none ? own : [...own, ...marks]
       },
-      refused: reason => this.#refuse(reason),
+      refused: reason => this.#refuse(put, reason),
       fail: failure => {
-        coordinator.hasDiskFailed = true
-        // A dot in the answer tells the caller that other peers may have the write. If it was sent
-        // to nobody, the write is forgotten here, so that the answer has no dot.
-        if (this.sentAtMs.size === 0) this.#write = undefined
-        this.#refuse(failure)
+        coordinator.hasDiskFailed = this.#hasDiskFailed = true
+        this.#refuse(put, failure)
       }
     })
   }
 
+  /** Call after the last {@link add}. */
+  close(): void {
+    this.#isGathering = false
+    if (this.#count.taken === 0) this.end()
+    else this.#replicateIfMinted()
+  }
+
+  /** Answers a put that the local replica does not store. The others of the page go on. */
+  #refuse(put: CoordinatedPut, status: PutStatus): void {
+    // The replica may refuse a put, and then fail in a commit that it has shared with other writes.
+    if (put.isRefused) return
+    put.isRefused = true
+    if (put.write === undefined) this.#count.unminted -= 1
+    this.#count.unstored -= 1
+    this.#count.taken -= 1
+    // A dot in the answer tells the caller that other peers may have the write. If it was sent to
+    // nobody, the write is forgotten here, so that the answer has no dot, and it is never sent.
+    if (this.sentAtMs.size === 0) {
+      put.write = undefined
+      this.#puts = this.#puts.filter(other => other !== put)
+    }
+    this.#answer(put, this.#verdictOf(this.#tallyOf(put), status))
+    this.dependencies.coordinator.putEnded(put)
+    if (this.#isGathering) return
+    if (this.#count.taken === 0) this.end()
+    else if (this.#count.unstored === 0) this.#onReply(this.dependencies.routing.self, 'ok')
+    else this.#replicateIfMinted()
+  }
+
   #storedLocally(): void {
     const { admission, coordinator } = this.dependencies
-    assert(this.#write !== undefined, 'a coordinator acknowledged a write that it had not minted')
-    admission.served(this.nowMs - this.startedMs)
-    coordinator.hasDiskFailed = false
+    assert(this.#count.unminted === 0, 'a coordinator acknowledged a write that it had not minted')
+    for (let put = 0; put < this.#count.taken; put++) admission.served(this.nowMs - this.startedMs)
+    coordinator.hasDiskFailed = this.#hasDiskFailed
     if (!this.#isReplicating) this.#replicate()
     this.reviewBy(this.nowMs + waits.replyMs)
   }
 
-  // Step 2: send the write to the other replicas.
+  // Step 2: send the writes to the other replicas.
+
+  #replicateIfMinted(): void {
+    const mustWait = this.#isGathering || this.#waitsForDisk || this.#count.unminted > 0
+    if (!mustWait && !this.#isReplicating) this.#replicate()
+  }
 
   #replicate(): void {
     const { recipients } = this.#plan
     this.#isReplicating = true
     const reached = this.firstOwners.filter(owner => recipients.has(owner))
     // The copy for an owner that the quorum does not need may be held back, to be sent with others.
-    const deferred: readonly PeerId[] = this.#commit.mayDeferCopies
+    const deferred: readonly PeerId[] = this.#mayDeferCopies
       ? this.dependencies.deferredCopies.among(reached, this.#put, this.deadlineMs)
       : none
     for (const peer of recipients.keys()) this.#sendTo(peer, deferred.includes(peer))
   }
 
   #sendTo(peer: PeerId, isDeferred = false): void {
-    if (this.#write === undefined || !this.#isReplicating) return
-    const { delta } = this.#write
+    if (this.#puts.length === 0 || !this.#isReplicating) return
+    const { routing, deferredCopies } = this.dependencies
     const hintFor = without(this.#plan.recipients.get(peer) ?? none, peer)
-    const record = peer === this.#from && this.#callerHasValue ? sizesOnly(delta) : delta
+    const omitsValue = peer === this.#from && this.#callerHasValue
+    const [first, ...more] = this.#puts.map(({ key, write }): KeyCopy => {
+      const { delta } = write as MintedWrite
+      return { key, record: omitsValue ? sizesOnly(delta) : delta }
+    })
+    const { key, record } = first as KeyCopy
     this.tally = ask(this.tally, peer)
-    // With `isOwn`, this peer declares itself the author of the write: it has just minted it for a
-    // caller of its own. A dot must name only one value. If a peer sends two values under one dot,
+    // With `isOwn`, this peer declares itself the author of the writes: it has just minted them for
+    // a caller of its own. A dot must name only one value. If a peer sends two values under one dot,
     // both as its own, the receiver accuses that peer of cheating. A peer that only passes on the
     // writes of others is not accused. So `isOwn` is false for a retry of a stored write, which has
     // the `wallTime` 0, because its record may hold what others wrote.
-    const isOwn = this.#from === this.dependencies.routing.self && this.#write.wallTime > 0
+    const isOwn = this.#from === routing.self && this.#puts.every(put => put.write?.wallTime !== 0)
     const send = (): void =>
-      this.send(peer, {
+      this.#sendPage(peer, {
         type: 'replicate',
         id: this.id,
-        key: this.#put.key,
+        key,
         record,
         hintFor,
         isOwn,
-        timeoutMs: Math.max(Math.floor(this.deadlineMs - this.nowMs), 1)
+        timeoutMs: Math.max(Math.floor(this.deadlineMs - this.nowMs), 1),
+        more
       })
-    if (isDeferred) return this.dependencies.deferredCopies.send(peer, send)
-    this.dependencies.deferredCopies.release(peer)
+    if (isDeferred) return deferredCopies.send(peer, send)
+    deferredCopies.release(peer)
     send()
   }
 
-  // Step 3: answer the caller at W acknowledgements.
+  /** A peer that reads no pages gets a message for each write, and its replies are joined. */
+  #sendPage(peer: PeerId, page: MessageOf<'replicate'>): void {
+    if (page.more.length === 0 || readsPages(this.dependencies.wireVersions, peer))
+      return this.send(peer, page)
+    const copies = copiesIn(page)
+    const collect = collecting<ReplicaStatus>(copies.length, statuses =>
+      this.replied(peer, replicatedOf(this.id, statuses))
+    )
+    for (const [index, { key, record }] of copies.entries()) {
+      const id = this.expect<'replicated'>({
+        replyType: 'replicated',
+        replied: (from, { status }) => (from === peer ? collect(index, status) : undefined),
+        unsent: () => this.unsent(peer)
+      })
+      this.send(peer, { ...page, id, key, record, more: none })
+    }
+  }
 
-  /** The local replica replies like any other. */
-  replied(from: PeerId, { status }: MessageOf<'replicated'>): void {
-    const { routing, unshared, deferredCopies } = this.dependencies
+  // Step 3: answer each caller at W acknowledgements.
+
+  /** The local replica replies like any other, but for each write by itself. */
+  replied(from: PeerId, reply: MessageOf<'replicated'>): void {
     if (!wasAsked(this.tally, from)) return
+    if (from === this.dependencies.routing.self) {
+      if (--this.#count.unstored === 0) this.#onReply(from, 'ok')
+      return
+    }
+    const statuses = statusesIn(reply)
+    if (statuses.length !== this.#puts.length) return this.#onReply(from, 'failed')
+    const refusal = statuses.find(status => status !== 'ok')
+    if (refusal !== undefined)
+      for (const [index, put] of this.#puts.entries())
+        if (statuses[index] === 'ok') put.takenBy = appended(without(put.takenBy, from), from)
+    this.#onReply(from, refusal ?? 'ok')
+  }
+
+  #onReply(from: PeerId, status: ReplicaStatus): void {
+    const { routing, unshared, deferredCopies } = this.dependencies
     this.recordReply(from, status === 'ok')
     // If the put has not been answered yet, its caller was waiting for this peer. The owners that
     // are usually faster may be hanging or refusing, so copies for this peer are no longer held
@@ -245,30 +370,32 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
   }
 
   /**
-   * Answers the caller if the outcome is known. W acknowledgements are not always enough. A success
+   * Answers the callers whose outcome is known. W acknowledgements are not always enough. A success
    * also waits until the local copy is durable, and until one server has acknowledged, for as long
    * as a server's reply is pending.
    */
   protected checkQuorum(): void {
     const isReplyPending = this.tally.pending.length > 0
-    if (this.isSettled || this.#hasQuorum()) {
-      if (!this.isBeingWritten && !this.#awaitsFirstServer()) this.#settle('ok')
-    } else if (!isReplyPending && !this.keepsWaiting()) this.#settle('quorum')
+    this.#settle(tally => {
+      if (!this.#hasQuorum(tally))
+        return isReplyPending || this.keepsWaiting() ? undefined : 'quorum'
+      return this.isBeingWritten || this.#awaitsFirstServer(tally) ? undefined : 'ok'
+    })
     if (!isReplyPending && this.isSettled) this.end()
   }
 
   /** True if no server has acknowledged the write yet, and a server's reply is pending. */
-  #awaitsFirstServer(): boolean {
+  #awaitsFirstServer({ acknowledged, pending }: QuorumTally): boolean {
     const isServer = (peer: PeerId): boolean => this.dependencies.routing.isDurable(peer)
-    return !this.tally.acknowledged.some(isServer) && this.tally.pending.some(isServer)
+    return !acknowledged.some(isServer) && pending.some(isServer)
   }
 
-  #hasQuorum(): boolean {
+  #hasQuorum(tally: QuorumTally): boolean {
     const { serving, next } = this.dependencies.routing.rings()
     const mayReply = (owner: PeerId): boolean =>
-      this.tally.pending.includes(owner) ||
+      tally.pending.includes(owner) ||
       (this.nowMs < this.waitUntilMs && this.mayStillConnect(owner))
-    return hasWriteQuorum(this.tally, {
+    return hasWriteQuorum(tally, {
       w: this.#put.w,
       sloppy: this.#put.sloppy,
       serving: serving.owners(this.partition),
@@ -278,14 +405,44 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     })
   }
 
-  #settle(status: PutStatus): void {
+  /** The page's own tally, unless a peer has taken only some of its puts. */
+  #tallyOf({ takenBy }: CoordinatedPut): QuorumTally {
+    return takenBy.reduce((tally, peer) => acknowledge(tally, peer), this.tally)
+  }
+
+  /** Answers each open put for whose tally `statusOf` has a status. */
+  #settle(statusOf: (tally: QuorumTally) => PutStatus | undefined): void {
     if (this.isSettled) return
-    this.isSettled = true
-    const { dot, stamp, wallTime, siblings } = this.#write ?? nothingWritten
+    let last: { tally: QuorumTally; verdict: Verdict | undefined } | undefined
+    for (const put of this.#puts) {
+      if (put.isSettled) continue
+      const tally = this.#tallyOf(put)
+      if (last?.tally !== tally) {
+        const status = statusOf(tally)
+        last = { tally, verdict: status && this.#verdictOf(tally, status) }
+      }
+      if (last.verdict !== undefined) this.#answer(put, last.verdict)
+    }
+    this.isSettled = this.#puts.every(({ isSettled }) => isSettled)
+  }
+
+  #verdictOf(tally: QuorumTally, status: PutStatus): Verdict {
     // A copy without spare capacity, because the answer is remembered.
-    const acknowledged = this.tally.acknowledged.slice()
-    if (status === 'ok') assertQuorum(this.tally)
+    const acknowledged = tally.acknowledged.slice()
+    if (status === 'ok') assertQuorum(tally)
     const hinted = filtered(acknowledged, peer => !this.#everOwners.includes(peer))
+    return {
+      status,
+      acknowledged,
+      hinted,
+      isOverload: status === 'quorum' && this.#isOverload(tally)
+    }
+  }
+
+  #answer(put: CoordinatedPut, { status, acknowledged, hinted, isOverload }: Verdict): void {
+    if (put.isSettled) return
+    put.isSettled = true
+    const { dot, stamp, wallTime, siblings } = put.write ?? nothingWritten
     const answer = {
       status,
       dot,
@@ -296,38 +453,35 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
       siblings,
       n: this.firstOwners.length,
       reason: undefined,
-      isOverload: status === 'quorum' && this.#isOverload()
+      isOverload
     }
     const { self } = this.dependencies.routing
     // The answer is remembered for a retry. An owner need not do that for its own caller: the
     // answer cannot get lost, and the stored record detects a retry.
     const isOwnersOwnPut = this.#from === self && this.firstOwners.includes(self)
     if (status === 'ok' && !isOwnersOwnPut)
-      this.dependencies.coordinator.remembered.set(this.#name, answer)
-    for (const done of this.callers.splice(0)) done(answer)
+      this.dependencies.coordinator.remembered.set(put.name, answer)
+    for (const done of put.callers.splice(0)) done(answer)
   }
 
   /**
    * Returns true if a put has missed its quorum because owners are overloaded, and not because they
    * are away.
    */
-  #isOverload(): boolean {
+  #isOverload({ acknowledged }: QuorumTally): boolean {
     const { routing, shedding } = this.dependencies
     const isSlow = (owner: PeerId): boolean =>
-      routing.isReachable(owner) && !this.tally.acknowledged.includes(owner)
+      routing.isReachable(owner) && !acknowledged.includes(owner)
     const isRingBusy = this.#wasShed || shedding.isBacklogged || shedding.isRecovering
     return isRingBusy && routing.isDurable(routing.self) && this.owners.some(isSlow)
   }
 
-  #refuse(status: PutStatus): void {
-    this.#settle(status)
-    this.end()
-  }
-
   override end(): void {
+    const { unshared, coordinator } = this.dependencies
     super.end()
-    this.dependencies.unshared.ended(this.id)
-    this.dependencies.coordinator.ended(this, this.#name)
+    unshared.ended(this.id)
+    for (const put of this.#puts) coordinator.putEnded(put)
+    coordinator.pageEnded(this)
   }
 
   // Step 4: hinted handoff, for an owner that refuses, is unreachable or stays silent.
@@ -374,7 +528,7 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     // The quorum is at risk. Unless this server is both backlogged and recovering, the slow owner
     // may just have a hung disk, so a fallback is allowed. If it is both, the ring is likely
     // overloaded, and a token bucket (`fallbacks`) limits the extra load.
-    return !(shedding.isBacklogged && shedding.isRecovering) || fallbacks.take()
+    return !(shedding.isBacklogged && shedding.isRecovering) || fallbacks.take(this.#puts.length)
   }
 
   /** However slow a link is, a fallback gets the second half of the caller's time. */
@@ -391,7 +545,7 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
    */
   protected expire(): void {
     for (const peer of this.tally.pending) this.#keepHints(this.#plan.recipients.get(peer) ?? [])
-    this.#settle(this.#hasQuorum() ? 'ok' : 'quorum')
+    this.#settle(tally => (this.#hasQuorum(tally) ? 'ok' : 'quorum'))
     if (this.isBeingWritten) this.dependencies.shedding.exceeded(this.#put.timeoutMs)
     else this.end()
   }
@@ -401,7 +555,8 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
    * acknowledged still have the write, and read repair and anti-entropy do the rest.
    */
   #keepHints(owners: readonly PeerId[]): void {
-    if (this.#write !== undefined) spawn(this.dependencies.hints.keepMissed(owners, this.#put.key))
+    for (const { key, write } of this.#puts)
+      if (write !== undefined) spawn(this.dependencies.hints.keepMissed(owners, key))
   }
 
   /**
@@ -461,17 +616,4 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
   protected retry(): void {
     for (const owner of this.#unawareOwners.splice(0)) this.#sendTo(owner)
   }
-}
-
-/** Returns the effects that a replica emits once a write and its hints are durable. */
-export function acknowledgement(
-  to: PeerId,
-  id: number,
-  key: Uint8Array,
-  hintFor: readonly PeerId[]
-): readonly Effect[] {
-  return [
-    { kind: 'send', to, lane: 'request', message: { type: 'replicated', id, status: 'ok' } },
-    ...hintsStored(hintFor, key)
-  ]
 }

@@ -1,6 +1,8 @@
 /**
- * The caller's side of one put. It finds a *coordinator*, the peer that versions and replicates the
- * write, and reports the outcome. The coordinator may be this peer.
+ * The caller's side of a page of puts (`put-pages.ts`). It finds a *coordinator*, the peer that
+ * versions and replicates the writes, and reports each outcome. The coordinator may be this peer.
+ * What follows says "the put" for the whole page, which stays together until a coordinator refuses
+ * some of its puts. Each of those then goes on in a page of its own, so one bad key stops no other.
  *
  * 1. The put is queued while it could overtake the caller's earlier put of the same key.
  * 2. It goes to the best coordinator that was not tried yet (`coordinator-choice.ts`).
@@ -20,7 +22,6 @@
  * `hedges` and `failovers` are token budgets: each put earns a little, and each extra attempt takes
  * a token. So retries cannot multiply an overload.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
 import { timeoutMsMax } from '../../core/limits.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import type { InFlightMap } from '../../core/containers/in-flight-map.ts'
@@ -34,11 +35,11 @@ import {
   reliedOnAmong,
   waits
 } from '../partition/routing.ts'
-import { type PutCall, nothingWritten } from '../wire/messages.ts'
+import { type PutAnswer, type PutCall, nothingWritten } from '../wire/messages.ts'
+import { answersIn, collecting, readsPages } from '../wire/pages.ts'
 import type { WireVersions } from '../wire/versions.ts'
 import type { CheckedPuts } from './checked-puts.ts'
 import type { OpenPuts } from './open-puts.ts'
-import type { PutAnswer } from './put-coordinator.ts'
 import { chooseCoordinator, type ChoiceDependencies } from './coordinator-choice.ts'
 import { firstPatienceMs } from './coordinator-health.ts'
 import type { FailoverBudget } from './failover-budget.ts'
@@ -62,29 +63,41 @@ const ownRefusalMs = 50
 /** The patience that forbids a coordinator to decline. */
 const mayNotDecline = 0
 
+/** The parts that only a peer with a replica has. `checked` coordinates a put on this peer. */
+interface Member {
+  readonly coordinator: OpenPuts
+  readonly checked: CheckedPuts
+  readonly settling: { readonly isUnderWay: boolean }
+}
+
 export interface PutRequestDependencies extends ChoiceDependencies {
   readonly self: PeerId
-  /** The parts that only a peer with a replica has. `checked` coordinates a put on this peer. */
-  readonly member:
-    | {
-        readonly coordinator: OpenPuts
-        readonly checked: CheckedPuts
-        readonly settling: { readonly isUnderWay: boolean }
-      }
-    | undefined
+  readonly member: Member | undefined
   readonly wireVersions: WireVersions
   /** The open puts of this peer's callers, by the number of the call. */
-  readonly puts: InFlightMap<number, PutRequest>
+  readonly puts: InFlightMap<number, OpenPut>
   readonly hedges: HedgeBudget
   readonly failovers: FailoverBudget
   readonly clocks: Pick<ServerClocks, 'wallMsAt' | 'refute'>
-  readonly writeOrder: WriteOrder<PutRequest>
+  readonly writeOrder: WriteOrder<OpenPut>
   /**
    * True while new puts must wait. A client holds them while it tests whether to move to another
    * gateway, because the move would cut off the open ones.
    */
   readonly arePutsHeld: boolean
   readonly putTook: ((ms: number) => void) | undefined
+}
+
+/** One caller's put, from its start to its outcome. */
+export interface OpenPut {
+  readonly call: number
+  readonly put: PutCall
+  readonly mapKey: string
+  /** The page that it is in, or `undefined` once it has ended. */
+  request: PutRequest | undefined
+  /** The caller's open puts of the same key, just before and just after this one. */
+  earlier: OpenPut | undefined
+  later: OpenPut | undefined
 }
 
 /** One attempt at a coordinator on another peer. `id` is the id of its message. */
@@ -95,20 +108,28 @@ interface Attempt {
   readonly patienceMs: number
 }
 
+/** What an attempt has sent, and when. */
+interface Sent {
+  readonly to: PeerId
+  readonly sentAtMs: number
+  readonly isHedge: boolean
+  readonly puts: readonly OpenPut[]
+}
+
 export class PutRequest extends Machine<PutRequestDependencies> {
-  readonly put: PutCall
-  readonly #call: number
-  readonly #mapKey: string
+  #puts: OpenPut[] = []
+  /** The first put. It stands for all in their partition, and in the fields that they share. */
+  readonly #put: PutCall
   /** The key's owners when the put began. A coordinator counts as slow in comparison with these. */
   readonly #owners: readonly PeerId[]
-  readonly #startedMs = this.nowMs
+  #startedMs = this.nowMs
   /**
    * When the search for a coordinator began. If no coordinator is reachable, the put waits for one
    * until a second after this time.
    */
   #searchingSinceMs = this.nowMs
-  readonly #deadlineMs: number
-  readonly #tried = new Set<PeerId>()
+  #deadlineMs = Number.POSITIVE_INFINITY
+  #tried = new Set<PeerId>()
   /** The coordinators whose connection ended before they answered. */
   #disconnected: readonly PeerId[] = none
   /**
@@ -125,7 +146,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   #mayHaveWritten = false
   /**
    * The refusal that the caller gets if the put fails. `list-full` and `rejected` are stored here,
-   * and fail the put at once (`#onAnswer`). `quorum` and `too-many-siblings` are stored here while
+   * and fail the put at once (`#onRefusal`). `quorum` and `too-many-siblings` are stored here while
    * a second owner is asked, so that one malicious owner cannot block the put. If that second owner
    * acknowledges the put, it succeeds after all.
    */
@@ -141,28 +162,32 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   /** How often a coordinator has declined the put because it was slow. */
   #declines = 0
   #lastForwardedTo: PeerId | undefined
-  /** The caller's open puts of the same key, just before and just after this one. */
-  #earlierPut: PutRequest | undefined
-  #laterPut: PutRequest | undefined
 
-  constructor(dependencies: PutRequestDependencies, call: number, put: PutCall) {
+  constructor(dependencies: PutRequestDependencies, put: PutCall) {
     super(dependencies)
-    this.#call = call
-    this.put = put
-    this.#mapKey = toMapKey(put.key)
+    this.#put = put
     this.#owners = reliedOnAmong(dependencies.routing, ownersOf(dependencies.routing, put.key))
-    this.#deadlineMs = this.nowMs + put.timeoutMs
   }
 
-  /** Starts the put. The outcome comes as a `settle` effect with the number of the call. */
-  start(): void {
+  /**
+   * Adds a put, before the first {@link resume}. Its outcome comes as a `settle` effect with the
+   * number of its call.
+   */
+  add(call: number, put: PutCall, mapKey: string): void {
     const { puts, hedges, failovers, writeOrder } = this.dependencies
-    puts.set(this.#call, this)
+    const open: OpenPut = { call, put, mapKey, request: this, earlier: undefined, later: undefined }
+    this.#puts.push(open)
+    this.#deadlineMs = Math.min(this.#deadlineMs, this.nowMs + put.timeoutMs)
+    puts.set(call, open)
     hedges.earn(this.nowMs)
     failovers.earn()
-    this.#earlierPut = writeOrder.began(this.#mapKey, this)
-    if (this.#earlierPut !== undefined) this.#earlierPut.#laterPut = this
-    this.resume()
+    open.earlier = writeOrder.began(mapKey, open)
+    if (open.earlier !== undefined) open.earlier.later = open
+  }
+
+  /** The request of the key's earlier put. Only a page of one can have that. */
+  get #earlierPut(): PutRequest | undefined {
+    return this.#puts[0]?.earlier?.request
   }
 
   /** True while a coordinator may have the put. */
@@ -180,7 +205,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     this.#timer.stop()
     this.#state = 'waiting'
     this.#tryNextCoordinator()
-    this.#wakeNextPut()
+    for (const { later } of this.#puts) this.#wake(later)
   }
 
   /**
@@ -200,7 +225,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     // The earlier put's coordinator is not avoided, but this put might still choose another one.
     // That choice is open only while this put is queued and has no `order`, the field by which a
     // pipeline names the put's coordinator.
-    const mayChoose = this.#state === 'queued' && this.put.order === undefined
+    const mayChoose = this.#state === 'queued' && this.#put.order === undefined
     if (!mayChoose || earlierCoordinator === self) return false
     const chosen = this.#chooseCoordinator()
     return chosen !== undefined && chosen !== earlierCoordinator
@@ -210,8 +235,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    * Wakes the next put of the key. That happens in a step of its own, or a long queue would be sent
    * within one call.
    */
-  #wakeNextPut(): void {
-    const later = this.#laterPut
+  #wake(next: OpenPut | undefined): void {
+    const later = next?.request
     if (later !== undefined && later.#state === 'queued') later.#timer.at(this.nowMs)
   }
 
@@ -237,30 +262,68 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     }
   }
 
-  /** Stops waiting. A write that has begun goes on. */
-  end(): void {
+  /** Stops waiting for one put. A write that has begun goes on. */
+  abandon(open: OpenPut): void {
+    this.#close(open)
+    this.#dropClosed()
+  }
+
+  #close(open: OpenPut): void {
     // An attempt that has no answer may still reach an owner much later, and look like a new write
     // there. So `announceStray` tells the owners to remember the put's request id for longer.
     //
     // It does so too if the outbox is sending this write again, which `notHere: 'ever'` shows (see
     // `#chooseCoordinator`). An attempt of the earlier call may still be on its way, and that
     // call's page may have closed before it could tell the owners.
-    const wasSentBefore = this.put.notHere === 'ever'
+    const wasSentBefore = this.#put.notHere === 'ever'
     if (this.#isUncertain || this.#state === 'coordinating' || wasSentBefore)
-      announceStray(this.dependencies, this.put)
+      announceStray(this.dependencies, open.put)
+    const { earlier, later } = open
+    open.request = undefined
+    this.dependencies.puts.delete(open.call)
+    this.dependencies.writeOrder.ended(open.mapKey, open, earlier)
+    this.#wake(later)
+    if (later !== undefined) later.earlier = earlier
+    if (earlier !== undefined) earlier.later = later
+  }
+
+  /** Forgets the puts that have left this page, and ends it with the last of them. */
+  #dropClosed(): void {
+    this.#puts = this.#puts.filter(({ request }) => request === this)
+    if (this.#puts.length > 0) return
     this.#state = 'ended'
     this.#timer.stop()
     this.#hedgeTimer?.stop()
-    this.dependencies.puts.delete(this.#call)
-    this.dependencies.writeOrder.ended(this.#mapKey, this, this.#earlierPut)
-    this.#wakeNextPut()
-    this.#unlinkFromPutsOfKey()
     for (const attempt of this.#attempts) this.#closeAttempt(attempt)
   }
 
-  #unlinkFromPutsOfKey(): void {
-    if (this.#laterPut !== undefined) this.#laterPut.#earlierPut = this.#earlierPut
-    if (this.#earlierPut !== undefined) this.#earlierPut.#laterPut = this.#laterPut
+  /**
+   * Gives each put a page of its own, which goes on from where this one is. An open attempt is not
+   * passed on: its coordinator may have written, and may be asked again.
+   */
+  #split(): readonly PutRequest[] {
+    const isAnswered = (peer: PeerId): boolean => this.#attempts.every(({ to }) => to !== peer)
+    const singles = this.#puts.map(open => {
+      const single = (open.request = new PutRequest(this.dependencies, open.put))
+      single.#puts = [open]
+      single.#state = 'waiting'
+      single.#startedMs = this.#startedMs
+      single.#searchingSinceMs = this.#searchingSinceMs
+      single.#deadlineMs = this.#deadlineMs
+      single.#tried = new Set([...this.#tried].filter(isAnswered))
+      single.#disconnected = this.#disconnected
+      single.#answeredExpired = this.#answeredExpired
+      single.#mayHaveWritten = this.#isUncertain
+      single.#lastForwardedTo = this.#lastForwardedTo
+      return single
+    })
+    this.#dropClosed()
+    return singles
+  }
+
+  #fitsOneMessageTo(peer: PeerId): boolean {
+    const { self, wireVersions } = this.dependencies
+    return this.#puts.length === 1 || peer === self || readsPages(wireVersions, peer)
   }
 
   #onTimer(): void {
@@ -273,41 +336,45 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   #tryNextCoordinator(): void {
     if (this.#state !== 'waiting') return
     const { routing, member } = this.dependencies
-    const { order } = this.put
+    const { order } = this.#put
     if (order !== undefined && order.after.length > 0) return this.#forwardInOrder(order.via)
     // A full replica coordinates its own puts. It reads only its own copies, and so would not see a
     // write that another peer has coordinated until that has come back to it.
     const chosen = isFullReplica(routing) ? this.#selfIfUntried : this.#chooseCoordinator()
     if (chosen === undefined) return this.#onNoCoordinatorLeft()
+    if (!this.#fitsOneMessageTo(chosen))
+      return this.#split().forEach(single => single.#tryNextCoordinator())
     this.#tried.add(chosen)
     if (routing.isDurable(chosen)) this.#startHedgeTimer(chosen)
     if (chosen !== routing.self) return this.#forward(chosen)
     // A client has no replica, and so cannot coordinate.
     if (member === undefined) return this.#tryNextCoordinator()
-    this.#coordinateHere(chosen, member.checked)
+    this.#coordinateHere(chosen, member)
   }
 
-  #coordinateHere(self: PeerId, checked: CheckedPuts): void {
-    const { writeOrder } = this.dependencies
+  #coordinateHere(self: PeerId, { coordinator, checked }: Member): void {
+    const puts = this.#puts
     this.#state = 'coordinating'
-    const answered = (answer: PutAnswer): void => {
+    const answered = collecting<PutAnswer>(puts.length, answers => {
       if (this.#state === 'ended') return
       this.#state = 'waiting'
-      this.#onAnswer(self, answer)
-    }
-    // The write must be dated later than the caller's previous put of this key, even if that put's
-    // coordinator had a clock that is ahead (`write-order.ts`).
-    const timeToExceed = writeOrder.timeToExceed(this.#mapKey, this.put.seen, self)
-    checked.start(
-      self,
-      undefined,
-      {
-        ...this.put,
-        timeToExceed,
-        timeoutMs: Math.max(Math.round(this.#deadlineMs - this.nowMs), 1)
-      },
-      answered
-    )
+      this.#onRefusals(self, this.#settleAcknowledged(self, puts, answers))
+    })
+    const timeoutMs = Math.max(Math.round(this.#deadlineMs - this.nowMs), 1)
+    coordinator.together(() => {
+      for (const [index, open] of puts.entries()) {
+        const put = { ...this.#toSend(open, self), timeoutMs }
+        checked.start(self, undefined, put, answer => answered(index, answer))
+      }
+    })
+  }
+
+  /**
+   * The write must be dated later than the caller's previous put of this key, even if that put's
+   * coordinator had a clock that is ahead (`write-order.ts`).
+   */
+  #toSend({ put, mapKey }: OpenPut, to: PeerId): PutCall & { readonly timeToExceed: number } {
+    return { ...put, timeToExceed: this.dependencies.writeOrder.timeToExceed(mapKey, put.seen, to) }
   }
 
   /**
@@ -334,10 +401,10 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    * the write.
    */
   #chooseCoordinator(): PeerId | undefined {
-    const { notHere } = this.put
+    const { notHere } = this.#put
     if (notHere === 'ever' || (notHere !== undefined && this.#isUncertain))
       this.#tried.add(this.dependencies.self)
-    return chooseCoordinator(this.dependencies, this.put, this.#tried)
+    return chooseCoordinator(this.dependencies, this.#put, this.#tried)
   }
 
   /** The other owners that could take the put in the place of a slow one. */
@@ -353,13 +420,13 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    * value, which depends on the link, or for a put that waits for earlier puts or for every owner.
    */
   get #isTimed(): boolean {
-    const { value, w } = this.put
+    const { value, w } = this.#put
     return (value?.length ?? 0) <= hedgedBytesMax && !this.#isPipelined && w < this.#owners.length
   }
 
   /** True if the coordinator itself keeps this put behind earlier ones. */
   get #isPipelined(): boolean {
-    return (this.put.order?.after.length ?? 0) > 0
+    return (this.#put.order?.after.length ?? 0) > 0
   }
 
   #startHedgeTimer(coordinator: PeerId): void {
@@ -381,9 +448,10 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       detector.ping(to)
       return 'not yet'
     }
+    if (!this.#fitsOneMessageTo(to)) return 'done'
     // If `to` has quickly acknowledged a later put, the ring is not overloaded, and the hedge may
     // overdraw the budget.
-    if (!hedges.take(health.hasOutrun(to, this.#startedMs))) return 'not yet'
+    if (!hedges.take(this.#puts.length, health.hasOutrun(to, this.#startedMs))) return 'not yet'
     this.io.count('put.hedged')
     this.#tried.add(to)
     this.#forward(to, true)
@@ -406,7 +474,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   #ownPatienceMs(): number {
     const { health } = this.dependencies
     const owners = this.#owners
-    if (this.put.w >= owners.length) return mayNotDecline
+    if (this.#put.w >= owners.length) return mayNotDecline
     if (this.#alternatives().every(owner => health.isAvoided(owner, owners))) return mayNotDecline
     const patienceMs = Math.min(health.patienceMs(owners) ?? firstPatienceMs, timeoutMsMax)
     return this.#isTimed ? patienceMs : Math.max(patienceMs, untimedPatienceMsMin)
@@ -432,16 +500,22 @@ export class PutRequest extends Machine<PutRequestDependencies> {
 
   /** Sends the put to a coordinator on another peer, and handles its answer or its silence. */
   #forward(to: PeerId, isHedge = false): void {
-    const { rpc, affinity, health, writeOrder, clocks } = this.dependencies
+    const { rpc, affinity, health, clocks } = this.dependencies
+    const puts = this.#puts
     const sentAtMs = this.nowMs
     const halfTimeMs = (this.nowMs + this.#deadlineMs) / 2
-    const ended = (answer?: PutAnswer): void => {
+    const ended = (answers?: readonly PutAnswer[]): void => {
       this.#closeAttempt(attempt)
-      this.#onAttemptEnded(to, sentAtMs, isHedge, answer)
+      // A reply that lacks the result of some put cannot say which of them were written.
+      const isWhole = answers?.length === puts.length
+      this.#mayHaveWritten ||= answers !== undefined && !isWhole
+      if (isWhole) this.#onReply({ to, sentAtMs, isHedge, puts }, answers)
+      else if (isHedge) this.#onHedgeFailed(to)
+      else this.#tryNextCoordinator()
     }
     const id = rpc.expect({
       replyType: 'put-result',
-      replied: (from, answer) => from === to && ended(answer),
+      replied: (from, reply) => from === to && ended(answersIn(reply)),
       unsent: () => ended()
     })
     const timer = this.#silenceTimer(to, sentAtMs, halfTimeMs)
@@ -449,15 +523,15 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     this.#attempts.push(attempt)
     this.#lastForwardedTo = to
     // `affinity` keeps a quick series of puts at one coordinator, so that they share disk commits.
-    affinity?.forwarded(sentAtMs, this.put.key, to)
+    for (const { mapKey } of puts) affinity?.forwarded(sentAtMs, mapKey, to)
     if (this.#isTimed) health.asked(to)
     this.#timer.at(this.#deadlineMs)
     timer.at(Math.min(sentAtMs + waits.replyMs, halfTimeMs))
     const timeoutMs = Math.max(Math.floor(this.#deadlineMs - sentAtMs - waits.replyMarginMs), 1)
-    const { turn, after = none } = this.put.order ?? {}
+    const { turn, after = none } = this.#put.order ?? {}
     this.io.send(to, {
       author: undefined,
-      ...this.put,
+      ...this.#toSend(puts[0] as OpenPut, to),
       type: 'forward-put',
       id,
       timeoutMs,
@@ -466,7 +540,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       isHedge,
       arriveByMs: clocks.wallMsAt(to, this.#deadlineMs + clockErrorMs),
       patienceMs: attempt.patienceMs,
-      timeToExceed: writeOrder.timeToExceed(this.#mapKey, this.put.seen, to)
+      more: puts.slice(1).map(open => this.#toSend(open, to))
     })
   }
 
@@ -483,36 +557,39 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       const isPastHalfTime = this.nowMs >= halfTimeMs
       if (!isPastHalfTime) timer.at(isOverdue ? halfTimeMs : Math.min(dueMs, halfTimeMs))
       if (isOverdue) detector.missed(to, sentAtMs)
-      if (isPastHalfTime && failovers.take()) this.#tryNextCoordinator()
+      if (isPastHalfTime && failovers.take(this.#puts.length)) this.#tryNextCoordinator()
     })
     return timer
   }
 
-  /** `answer` is `undefined` if the put could not be sent. */
-  #onAttemptEnded(
-    to: PeerId,
-    sentAtMs: number,
-    isHedge: boolean,
-    answer: PutAnswer | undefined
-  ): void {
-    const isFirstExpiry = answer?.status === 'expired' && !this.#answeredExpired.includes(to)
+  /** `answers` has one for each of the `puts` that were sent. */
+  #onReply(sent: Sent, answers: readonly PutAnswer[]): void {
+    const { to, isHedge, puts } = sent
+    const isFirstExpiry =
+      answers.every(({ status }) => status === 'expired') && !this.#answeredExpired.includes(to)
     if (isFirstExpiry && this.nowMs < this.#deadlineMs) {
       // The put still has time, so this peer has misjudged the coordinator's clock.
       this.#answeredExpired = [...this.#answeredExpired, to]
       this.dependencies.clocks.refute(to)
       return this.#forward(to, isHedge)
     }
-    if (answer?.status === 'ok') this.#recordAcknowledgement(to, sentAtMs, answer)
-    else if (isHedge) return this.#onHedgeFailed(to, answer)
-    if (answer === undefined) this.#tryNextCoordinator()
-    else this.#onAnswer(to, answer)
+    this.#recordAcknowledgements(sent, answers)
+    const refusals = this.#settleAcknowledged(to, puts, answers)
+    if (!isHedge) return this.#onRefusals(to, refusals)
+    this.#mayHaveWritten ||= refusals.some(mayHaveLeftWrite)
+    this.#onHedgeFailed(to)
   }
 
-  #recordAcknowledgement(by: PeerId, sentAtMs: number, answer: PutAnswer): void {
+  #recordAcknowledgements({ to: by, sentAtMs, puts }: Sent, answers: readonly PutAnswer[]): void {
     const { affinity, writeOrder, health, putTook } = this.dependencies
-    affinity?.acknowledged(this.nowMs, this.put.key, by, sentAtMs)
-    writeOrder.acknowledged(this.#mapKey, answer)
-    if (!this.#isTimed) return
+    for (const [index, { mapKey, request }] of puts.entries()) {
+      const answer = answers[index] as PutAnswer
+      if (answer.status !== 'ok' || request !== this) continue
+      affinity?.acknowledged(this.nowMs, mapKey, by, sentAtMs)
+      writeOrder.acknowledged(mapKey, answer)
+    }
+    const answer = answers.find(({ status }) => status === 'ok')
+    if (answer === undefined || !this.#isTimed) return
     // The `wallTime` 0 means that the coordinator had stored this write before. It may then not
     // have waited for a disk, so its time says nothing about its health.
     if (answer.wallTime > 0) health.acknowledged(by, this.nowMs - sentAtMs, this.#owners)
@@ -524,8 +601,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
    * Handles the failure of a hedge. It does not end the put, whose outcome is left to the first
    * coordinator. `to` counts as untried again, so it can be asked if that coordinator fails.
    */
-  #onHedgeFailed(to: PeerId, answer: PutAnswer | undefined): void {
-    this.#mayHaveWritten ||= answer !== undefined && mayHaveLeftWrite(answer)
+  #onHedgeFailed(to: PeerId): void {
     this.#tried.delete(to)
     if (this.#attempts.length === 0) this.#tryNextCoordinator()
   }
@@ -536,13 +612,33 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     attempt.timer.stop()
   }
 
-  /**
-   * Ends the put on an acknowledgement or a final refusal, and otherwise tries another coordinator.
-   */
-  #onAnswer(from: PeerId, answer: PutAnswer): void {
+  /** Ends the puts that are acknowledged. Returns the refusal of each put that is still open. */
+  #settleAcknowledged(
+    by: PeerId,
+    puts: readonly OpenPut[],
+    answers: readonly PutAnswer[]
+  ): readonly PutAnswer[] {
+    const refusals: PutAnswer[] = []
+    for (const [index, open] of puts.entries()) {
+      const answer = answers[index] as PutAnswer
+      if (open.request !== this) continue
+      // The argument `true` is `mayHaveHappened`, which always holds for an acknowledged write.
+      if (answer.status === 'ok') this.#settle(open, by, answer, true)
+      else refusals.push(answer)
+    }
+    this.#dropClosed()
+    return refusals
+  }
+
+  #onRefusals(from: PeerId, refusals: readonly PutAnswer[]): void {
+    const singles = refusals.length > 1 ? this.#split() : [this]
+    for (const [index, refusal] of refusals.entries())
+      (singles[index] as PutRequest).#onRefusal(from, refusal)
+  }
+
+  /** Ends a page of one on a final refusal, and otherwise tries another coordinator. */
+  #onRefusal(from: PeerId, answer: PutAnswer): void {
     const { status, reason } = answer
-    // The argument `true` is `mayHaveHappened`, which always holds for an acknowledged write.
-    if (status === 'ok') return this.#settle(from, answer, true)
     this.#hedgeTimer?.stop()
     if (status === 'declined') return this.#onDeclined(from)
     if (status === 'expired') return this.#onTimer()
@@ -593,8 +689,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     // owners have ended too, but it has since dialled them directly. So they may be tried again.
     for (const peer of this.#disconnected) if (peer !== from) this.#tried.delete(peer)
     const next = this.#state === 'waiting' ? this.#chooseCoordinator() : undefined
-    const isOwner = next !== undefined && ownersOf(routing, this.put.key).includes(next)
-    if (isOwner && this.dependencies.failovers.take()) this.#tryNextCoordinator()
+    const isOwner = next !== undefined && ownersOf(routing, this.#put.key).includes(next)
+    if (isOwner && this.dependencies.failovers.take(1)) this.#tryNextCoordinator()
     else this.#fail()
   }
 
@@ -609,21 +705,25 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   }
 
   #fail(): void {
-    this.#settle(
-      this.#decisiveRefusal?.from,
-      this.#decisiveRefusal?.answer ?? { ...nothingWritten, ...this.#latestRefusal },
-      this.#isUncertain
-    )
+    const { from, answer = { ...nothingWritten, ...this.#latestRefusal } } =
+      this.#decisiveRefusal ?? {}
+    for (const open of this.#puts) this.#settle(open, from, answer, this.#isUncertain)
+    this.#dropClosed()
   }
 
-  #settle(coordinator: PeerId | undefined, answer: PutAnswer, mayHaveHappened: boolean): void {
+  #settle(
+    open: OpenPut,
+    coordinator: PeerId | undefined,
+    answer: PutAnswer,
+    mayHaveHappened: boolean
+  ): void {
     const { routing } = this.dependencies
-    const { request, key } = this.put
+    const { request, key } = open.put
     const { status, dot, stamp, wallTime, acknowledged, hinted, siblings, reason } = answer
-    this.end()
+    this.#close(open)
     // The coordinator counted by its own ring, which may differ from this peer's.
     const n = answer.n > 0 ? answer.n : ownersOf(routing, key).length
-    const w = Math.min(this.put.w, Math.max(n, 1))
+    const w = Math.min(this.#put.w, Math.max(n, 1))
     const durable = acknowledged.some(peer => routing.isDurable(peer))
     const outcome: PutOutcome = {
       kind: 'put',
@@ -643,7 +743,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       w,
       n
     }
-    this.io.emit({ kind: 'settle', call: this.#call, outcome })
+    this.io.emit({ kind: 'settle', call: open.call, outcome })
   }
 }
 

@@ -16,8 +16,7 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { rememberedRequestsMax, waitingPutBytesMax } from '../../core/limits.ts'
 import { Machine, Timer, type Io } from '../machine/io.ts'
 import { waits } from '../partition/routing.ts'
-import { type MessageOf, nothingWritten } from '../wire/messages.ts'
-import type { PutAnswer } from './put-coordinator.ts'
+import { type MessageOf, type PutAnswer, nothingWritten } from '../wire/messages.ts'
 
 type Put = MessageOf<'forward-put'>
 

@@ -2,15 +2,15 @@
  * Serves the requests of coordinators and callers: reads of a key, replica writes, and puts to be
  * coordinated here.
  *
- * Each public method handles one message: `fetch` a read, `replicate` a copy from a coordinator,
- * `coordinate` a forwarded put, and `expectStray` the warning of a *stray*. That is an attempt of a
+ * Each public method handles one message: `fetch` a read, `replicate` a page of copies from a
+ * coordinator, `coordinate` a page of forwarded puts, and `expectStray` the warning of a *stray*. That is an attempt of a
  * put which its caller has stopped waiting for, and which may still arrive (`stray-puts.ts`). A
  * read's reply says `hasGaps` if this owner has not received all copies of the partition.
  */
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
-import type { Grant } from '../../core/members/grants.ts'
+import { grantsKey, type Grant } from '../../core/members/grants.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import { isAtHand, isWhole, siblingsFrom, withValues } from '../../core/versions/record-values.ts'
@@ -21,6 +21,7 @@ import type { ListPlaces } from '../access/client-writes.ts'
 import type { Gate } from '../access/gate.ts'
 import type { Rights } from '../access/rights.ts'
 import type { Gaps } from '../handoff/gaps.ts'
+import { hintsStored } from '../handoff/hint-index.ts'
 import { Machine } from '../machine/io.ts'
 import type { LocalRow } from '../machine/storage-layout.ts'
 import { spawn } from '../machine/task.ts'
@@ -28,11 +29,17 @@ import { ownsInEitherRing, partitionOfKey } from '../partition/routing.ts'
 import type { Replica } from '../replica/replica.ts'
 import type { ReplicaFailure } from '../replica/row-operation.ts'
 import type { ValueReader } from '../replica/value-reader.ts'
-import { type MessageOf, type ReplicaStatus, nothingWritten } from '../wire/messages.ts'
+import {
+  type KeyCopy,
+  type MessageOf,
+  type PutAnswer,
+  type ReplicaStatus,
+  nothingWritten
+} from '../wire/messages.ts'
+import { collecting, copiesIn, putResultOf, putsIn, replicatedOf } from '../wire/pages.ts'
 import { refusalOf } from '../wire/refusals.ts'
 import type { CheckedPuts, CheckedPutsDependencies } from './checked-puts.ts'
 import { firstReplyBytesMax } from './get-coordinator.ts'
-import { acknowledgement, type PutAnswer } from './put-coordinator.ts'
 import type { PutRequestDependencies } from './put-request.ts'
 import { PutSequencer } from './put-sequencer.ts'
 import { announceStray } from './stray-puts.ts'
@@ -118,46 +125,76 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     })
   }
 
-  replicate(from: PeerId, message: MessageOf<'replicate'>): void {
+  replicate(from: PeerId, page: MessageOf<'replicate'>): void {
+    const copies = copiesIn(page)
+    const answer = collecting<ReplicaStatus>(copies.length, statuses =>
+      this.io.send(from, replicatedOf(page.id, statuses))
+    )
+    for (const [index, copy] of copies.entries())
+      this.#store(from, page, copy, status => answer(index, status))
+  }
+
+  /** Merges one copy of a page. Only the first call of `answer` counts. */
+  #store(
+    from: PeerId,
+    { hintFor, isOwn, timeoutMs }: MessageOf<'replicate'>,
+    { key, record: sent }: KeyCopy,
+    answer: (status: ReplicaStatus) => void
+  ): void {
     const { operations, hints, admission } = this.dependencies
-    const { id, key, hintFor } = message
-    const fail = (status: ReplicaStatus): void => this.io.send(from, refusalOf(message, status))
-    const record = this.#withOwnValues(message.record)
-    const refusal = isWhole(record) ? this.#refusal(message) : 'failed'
-    if (refusal !== undefined) return fail(refusal)
+    const record = this.#withOwnValues(sent)
+    const refusal = isWhole(record) ? this.#refusal(key, hintFor) : 'failed'
+    if (refusal !== undefined) return answer(refusal)
     // A timeout of 0 means that the sender has named none.
-    if (!this.dependencies.shedding.takes('copy', message.timeoutMs || Infinity))
-      return fail('overloaded')
+    if (!this.dependencies.shedding.takes('copy', timeoutMs || Infinity))
+      return answer('overloaded')
     // Change capture, which feeds the app's hooks and history, sees each replicated record.
     this.dependencies.writeCheck.capture?.saw(key, record)
     const askedMs = this.nowMs
-    const source = { peer: from, as: message.isOwn ? 'own' : 'relayed' } as const
-    // The callbacks run when the merge is applied. `then` is the acknowledgement, which is sent
-    // once the write is durable.
+    const source = { peer: from, as: isOwn ? 'own' : 'relayed' } as const
+    // The callbacks run when the merge is applied. `settled` runs once the write is durable, and
+    // also after `refused` and `lacks`.
     operations.merge(source, key, record, {
       // The ownership check is repeated when the merge runs, because the ring may change while the
       // write waits for a slow disk. A peer that has left by then is dropping its copies, and would
       // acknowledge a write that it does not keep.
       takesHints: merged =>
-        this.#refusal(message) === undefined && hints.takes(source, hintFor, key, merged),
+        this.#refusal(key, hintFor) === undefined && hints.takes(source, hintFor, key, merged),
       refused: limit =>
-        fail(this.#refusal(message) ?? (limit === 'too-many-siblings' ? 'full' : limit)),
+        answer(this.#refusal(key, hintFor) ?? (limit === 'too-many-siblings' ? 'full' : limit)),
       hints: merged => hints.store(hintFor, key, merged),
-      then: acknowledgement(from, id, key, hintFor),
-      settled: () => admission.served(this.nowMs - askedMs),
-      fail
+      then: hintsStored(hintFor, key),
+      lacks: () => answer('failed'),
+      settled: () => {
+        admission.served(this.nowMs - askedMs)
+        answer('ok')
+      },
+      fail: answer
     })
   }
 
-  coordinate(from: PeerId, put: MessageOf<'forward-put'>): void {
+  coordinate(from: PeerId, page: MessageOf<'forward-put'>): void {
     // The network may deliver a message twice. If the first was refused and the second then
     // succeeded, a write would exist that its sender was told had failed. So duplicates are
     // dropped. A real retry has another message id.
-    const name = `${from}/${put.id}`
+    const name = `${from}/${page.id}`
     if (this.#seenPuts.get(name) === true) return
     this.#seenPuts.set(name, true)
-    const reply = (answer: PutAnswer): void =>
-      this.io.send(from, { type: 'put-result', id: put.id, ...answer })
+    const puts = putsIn(page)
+    const answer = collecting<PutAnswer>(puts.length, answers =>
+      this.io.send(from, putResultOf(page.id, answers))
+    )
+    this.dependencies.coordinator.together(() => {
+      for (const [index, put] of puts.entries())
+        this.#coordinateOne(from, put, result => answer(index, result))
+    })
+  }
+
+  #coordinateOne(
+    from: PeerId,
+    put: MessageOf<'forward-put'>,
+    reply: (answer: PutAnswer) => void
+  ): void {
     // `arriveByMs` is the caller's deadline, by this peer's clock. A put that arrives later was
     // stuck on a link. Its caller has given up, and may have deleted the key since, so the put must
     // not be stored.
@@ -168,6 +205,9 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     // A put with a sequence number (`turn`) or predecessors (`after`) may have to wait for those in
     // the sequencer. The client's grants are read now, because it may have disconnected by then.
     const grants = this.dependencies.gate.clients.get(from)?.terms.grants
+    // `rights.ts` lets a page pass if the client may write any of its keys.
+    if (grants !== undefined && !grantsKey(grants, 'write', put.key))
+      return reply({ ...nothingWritten, status: 'forbidden' })
     if (put.turn === undefined && put.after.length === 0)
       return this.#start(from, grants, put, reply)
     this.#sequencer.inOrder(from, put, reply, (due, answered) =>
@@ -242,7 +282,7 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
    * which this peer is to keep the copy. If it is empty, this peer must own the key itself.
    * Otherwise this peer must be a member of the ring, and each named owner must be another member.
    */
-  #refusal({ key, hintFor }: MessageOf<'replicate'>): ReplicaStatus | undefined {
+  #refusal(key: Uint8Array, hintFor: readonly PeerId[]): ReplicaStatus | undefined {
     const { routing } = this.dependencies
     const ring = routing.ring()
     if (hintFor.length === 0) return ownsInEitherRing(routing, key) ? undefined : 'not-owner'

@@ -17,14 +17,18 @@ import type { PeerId } from '../../core/identifiers.ts'
 import { callsAtOnceMax } from '../../core/limits.ts'
 import { covers } from '../../core/versions/causal-context.ts'
 import type { Seen } from '../../core/versions/record.ts'
-import type { MessageOf } from '../wire/messages.ts'
+import type { PutAnswer } from '../wire/messages.ts'
 
-type Acknowledgement = Pick<MessageOf<'put-result'>, 'dot' | 'wallTime' | 'acknowledged'>
+type Acknowledgement = Pick<PutAnswer, 'dot' | 'wallTime' | 'acknowledged'>
 
 /** Its methods take a key as a string, from `toMapKey`. */
 export class WriteOrder<Put extends object> {
   readonly #latestOpen = new InFlightMap<string, Put>()
   readonly #latestAcknowledged = new RecentMap<string, Acknowledgement>(callsAtOnceMax)
+
+  isOpen(key: string): boolean {
+    return this.#latestOpen.get(key) !== undefined
+  }
 
   /** Call when a put begins. Returns the key's previous open put, which it must not overtake. */
   began(key: string, put: Put): Put | undefined {

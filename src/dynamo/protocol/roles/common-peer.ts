@@ -62,16 +62,11 @@ import { FailoverBudget, failoversAtOnceMax } from '../requests/failover-budget.
 import { HedgeBudget } from '../requests/hedging.ts'
 import { WriteOrder } from '../requests/write-order.ts'
 import { OpenReads } from '../requests/open-reads.ts'
-import { PutRequest, type PutRequestDependencies } from '../requests/put-request.ts'
+import { beginPuts, type NumberedPut } from '../requests/put-pages.ts'
+import type { OpenPut, PutRequest, PutRequestDependencies } from '../requests/put-request.ts'
 import type { ReadDependencies } from '../requests/quorum-read.ts'
 import { WatchRequests } from '../requests/watch-requests.ts'
-import {
-  isReply,
-  type Message,
-  type MessageOf,
-  type PutCall,
-  type Reply
-} from '../wire/messages.ts'
+import { isReply, type Message, type MessageOf, type Reply } from '../wire/messages.ts'
 import type { Placement } from '../../core/members/former-placement.ts'
 import { WireVersions } from '../wire/versions.ts'
 import { Orphans } from '../serverless/orphans.ts'
@@ -218,12 +213,12 @@ export abstract class CommonPeer implements Routing {
    * The open puts of this peer's callers. The next five fields choose the puts' coordinators, limit
    * their retries, and keep their order.
    */
-  readonly puts: InFlightMap<number, PutRequest> = new InFlightMap()
+  readonly puts: InFlightMap<number, OpenPut> = new InFlightMap()
   readonly affinity: Affinity | undefined
   readonly health: CoordinatorHealth
   readonly hedges: HedgeBudget = new HedgeBudget()
   readonly failovers: FailoverBudget
-  readonly writeOrder: WriteOrder<PutRequest> = new WriteOrder()
+  readonly writeOrder: WriteOrder<OpenPut> = new WriteOrder()
   arePutsHeld = false
   /** Is told how long each put took. A client's network sets it, to notice a slow gateway. */
   putTook: ((ms: number) => void) | undefined
@@ -280,14 +275,19 @@ export abstract class CommonPeer implements Routing {
   /** Leaves for good. `heirs` are the other members at the time when it was asked to. */
   abstract leave(heirs: readonly PeerId[]): void
 
-  put(call: number, put: PutCall): void {
-    new PutRequest(this, call, put).start()
+  put(puts: readonly NumberedPut[]): void {
+    beginPuts(this, puts)
+  }
+
+  /** The pages that the open puts of this peer's callers are in. */
+  putRequests(): ReadonlySet<PutRequest> {
+    return new Set([...this.puts.values()].map(({ request }) => request as PutRequest))
   }
 
   /** Holds new puts back, or lets them go. A client does so while it compares gateways. */
   holdPuts(areHeld: boolean): void {
     this.arePutsHeld = areHeld
-    for (const put of [...this.puts.values()]) put.resume()
+    for (const put of this.putRequests()) put.resume()
   }
 
   /**
@@ -296,7 +296,8 @@ export abstract class CommonPeer implements Routing {
    */
   abandon(call: number): void {
     this.reads.byCall.get(call)?.end()
-    this.puts.get(call)?.end()
+    const put = this.puts.get(call)
+    put?.request?.abandon(put)
   }
 
   /**
@@ -394,7 +395,7 @@ export abstract class CommonPeer implements Routing {
     this.rooms.review(peer)
     // A put may go on waiting for a peer that is suspected to be down, as long as an answer can
     // still come over their connection. That connection is gone now.
-    for (const put of this.puts.values()) put.unreachable(peer)
+    for (const put of this.putRequests()) put.unreachable(peer)
   }
 
   /**
@@ -468,7 +469,8 @@ export abstract class CommonPeer implements Routing {
   }
 
   protected *openRequests(): Iterable<OpenRequest> {
-    for (const open of [this.puts, this.reads.byCall, this.watches.leases]) yield* open.values()
+    yield* this.putRequests()
+    for (const open of [this.reads.byCall, this.watches.leases]) yield* open.values()
   }
 
   // The cluster as this peer sees it.

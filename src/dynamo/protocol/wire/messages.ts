@@ -32,6 +32,8 @@ import {
   keyBytesMax,
   listedEntriesMax,
   messageEntriesMax,
+  pagedValueBytesMax,
+  pagePutsMax,
   partitionsMax,
   presenceBytesMax,
   rangeBoundBytesMax,
@@ -140,8 +142,40 @@ const roomEntry = {
   who: part(5, 'VisitorName', codecOf('the name of a visitor', visitorName))
 }
 
+const putQuorum = {
+  acknowledged: peers(1),
+  hinted: peers(2),
+  n: uint(3, replicasOfAll),
+  isOverload: bool(4)
+}
+
 /** Nested messages. */
 export const parts = {
+  /** A further put of a page. Its fields mean what they do in `ForwardPut`. */
+  PagedPut: {
+    key: key(1),
+    seen: seen(2),
+    value: optionalBytes(3, pagedValueBytesMax),
+    request: hex<RequestId>(4, identifierBytes.request),
+    isUpdate: bool(5),
+    expiresAtMs: uint(6),
+    madeAtMs: uint(7),
+    series: list(hex<RequestId>(8, identifierBytes.request), seriesMax),
+    timeToExceed: uint(9)
+  },
+  /** Who has acknowledged a put. Its fields mean what they do in `PutResult`. */
+  PutQuorum: putQuorum,
+  /** The result of a further put of a page. Its fields mean what they do in `PutResult`. */
+  PagedResult: {
+    status: word(1, putStatuses),
+    dot: dot(2),
+    siblings: uint(3),
+    stamp: uint(4),
+    wallTime: uint(5),
+    reason: optionalBytes(6, 3 * reasonLengthMax),
+    /** Absent: that of the result before this one. */
+    quorum: part(7, 'PutQuorum', codecOf('the quorum of a put', putQuorum))
+  },
   /** A copy. Some of its values may be left out. */
   KeyCopy: { key: key(1), record: needed(record(2)) },
   ViewEntry: { peerId: peer(1), incarnation: uint(2), sequence: uint(3) },
@@ -257,6 +291,13 @@ export const parts = {
 
 const keyCopy = (number: number): Field<KeyCopy | undefined> =>
   part(number, 'KeyCopy', codecOf('a record with its key', parts.KeyCopy))
+/** The writes of a page after its first one (`pages.ts`). */
+const more = <Item>(one: Field<Item>): Field<readonly Exclude<Item, undefined>[]> => ({
+  ...list(one, pagePutsMax - 1),
+  since: 8
+})
+const pagedPut = part(20, 'PagedPut', codecOf('a put of a page', parts.PagedPut))
+const pagedResult = part(12, 'PagedResult', codecOf('a result of a page', parts.PagedResult))
 const listState = (number: number): Field<ListState | undefined> =>
   part(number, 'ListState', codecOf('a state of a list', parts.ListState))
 const syncSource = part(4, 'SyncSource', codecOf('the source of a sync', parts.SyncSource))
@@ -328,59 +369,69 @@ function message<Table extends Fields, From extends Senders>(
 }
 
 export const messages = {
-  /** Asks the receiver to coordinate a put and mint its dot. */
-  'forward-put': message(1, 'anyone', {
-    id: id(),
-    key: key(2),
-    /** What the caller has read. */
-    seen: seen(3),
-    /** Absent: a delete. */
-    value: optionalBytes(4, valueBytesMax),
-    request: hex<RequestId>(5, identifierBytes.request),
-    w: needed(uint(6, replicasMax)),
-    sloppy: bool(7),
-    timeoutMs: uint(8, timeoutMsMax),
-    /**
-     * An update with the caller's request id. It counts once, even if a retry has another value.
-     */
-    isUpdate: bool(9),
-    expiresAtMs: uint(10),
-    /**
-     * Wall time of a write that its device accepted earlier, without an owner. It keeps that date,
-     * and may exceed `siblingsMax`.
-     */
-    madeAtMs: uint(11),
-    /**
-     * Offline edits that have replaced each other on a device form a numbered series, of which only
-     * the last is sent. This has one marker for each series that the write replaces: first its own,
-     * and then those of the device's earlier runs. The owners ignore a replaced edit if it turns up
-     * later.
-     */
-    series: list(hex<RequestId>(12, identifierBytes.request), seriesMax),
-    /** The sequence id by which later puts of the sender follow this one; absent if none will. */
-    turn: optionalHex(13, 8),
-    /** The put is tried only when the puts with these sequence ids have been acknowledged here. */
-    after: list(hex(14, 8), turnsBeforeMax),
-    /**
-     * On whose behalf a member writes, for the application's change events and history. A client's
-     * is ignored.
-     */
-    author: optionalBytes(15, authorBytesMax),
-    /**
-     * The caller has another owner to ask. The put is `declined` at once if the disk here is likely
-     * to take longer than this. 0 if it must be taken however long that is.
-     */
-    patienceMs: uint(16, timeoutMsMax),
-    /**
-     * True if the sender has given this put to another coordinator too. It is `declined` if both
-     * would count it, as against a list's limit of items or in the application's history.
-     */
-    isHedge: bool(17),
-    /** The hybrid time of the caller's last put of the key, which this owner may still lack. */
-    timeToExceed: uint(18),
-    /** By the receiver's wall clock. A put that arrives later is `expired`. 0 for no such time. */
-    arriveByMs: uint(19)
-  }),
+  /** Asks the receiver to coordinate a page of puts, and to mint a dot for each. */
+  'forward-put': message(
+    1,
+    'anyone',
+    {
+      id: id(),
+      key: key(2),
+      /** What the caller has read. */
+      seen: seen(3),
+      /** Absent: a delete. */
+      value: optionalBytes(4, valueBytesMax),
+      request: hex<RequestId>(5, identifierBytes.request),
+      w: needed(uint(6, replicasMax)),
+      sloppy: bool(7),
+      timeoutMs: uint(8, timeoutMsMax),
+      /**
+       * An update with the caller's request id. It counts once, even if a retry has another value.
+       */
+      isUpdate: bool(9),
+      expiresAtMs: uint(10),
+      /**
+       * Wall time of a write that its device accepted earlier, without an owner. It keeps that date,
+       * and may exceed `siblingsMax`.
+       */
+      madeAtMs: uint(11),
+      /**
+       * Offline edits that have replaced each other on a device form a numbered series, of which only
+       * the last is sent. This has one marker for each series that the write replaces: first its own,
+       * and then those of the device's earlier runs. The owners ignore a replaced edit if it turns up
+       * later.
+       */
+      series: list(hex<RequestId>(12, identifierBytes.request), seriesMax),
+      /** The sequence id by which later puts of the sender follow this one; absent if none will. */
+      turn: optionalHex(13, 8),
+      /** The put is tried only when the puts with these sequence ids have been acknowledged here. */
+      after: list(hex(14, 8), turnsBeforeMax),
+      /**
+       * On whose behalf a member writes, for the application's change events and history. A client's
+       * is ignored.
+       */
+      author: optionalBytes(15, authorBytesMax),
+      /**
+       * The caller has another owner to ask. The put is `declined` at once if the disk here is likely
+       * to take longer than this. 0 if it must be taken however long that is.
+       */
+      patienceMs: uint(16, timeoutMsMax),
+      /**
+       * True if the sender has given this put to another coordinator too. It is `declined` if both
+       * would count it, as against a list's limit of items or in the application's history.
+       */
+      isHedge: bool(17),
+      /** The hybrid time of the caller's last put of the key, which this owner may still lack. */
+      timeToExceed: uint(18),
+      /** By the receiver's wall clock. A put that arrives later is `expired`. 0 for no such time. */
+      arriveByMs: uint(19),
+      /**
+       * Further puts, which share the fields that they lack with the first. A put with a `turn` or an
+       * `after` has none.
+       */
+      more: more(pagedPut)
+    },
+    ({ more, turn, after }) => more.length === 0 || (turn === undefined && after.length === 0)
+  ),
   /** A late copy of this put may still turn up, so an owner remembers the request. It has no reply. */
   'stray-put': message(170, 'anyone', {
     key: key(1),
@@ -406,11 +457,13 @@ export const messages = {
     /** Why the application's check has rejected or deferred the write, in UTF-8. */
     reason: optionalBytes(10, 3 * reasonLengthMax),
     /** True if the quorum was missed because owners are overloaded, and not because they are away. */
-    isOverload: bool(11)
+    isOverload: bool(11),
+    /** One result for each further put. */
+    more: more(pagedResult)
   }),
   /**
-   * A record to merge, and to acknowledge once durable. A large value that the receiver forwarded
-   * itself is left out.
+   * A page of records to merge, and to acknowledge once all are durable. A large value that the
+   * receiver forwarded itself is left out.
    */
   replicate: message(3, 'member', {
     id: id(),
@@ -424,9 +477,16 @@ export const messages = {
      */
     isOwn: bool(5),
     /** The time that the put has left. A disk that needs longer is `overloaded`. 0 for no limit. */
-    timeoutMs: uint(6, timeoutMsMax)
+    timeoutMs: uint(6, timeoutMsMax),
+    /** Further records, for which the other fields hold too. */
+    more: more(keyCopy(7))
   }),
-  replicated: message(4, 'asked', { id: id(), status: word(2, replicaStatuses) }),
+  replicated: message(4, 'asked', {
+    id: id(),
+    status: word(2, replicaStatuses),
+    /** One status for each further record. */
+    more: more(word(3, replicaStatuses))
+  }),
   fetch: message(5, 'anyone', {
     id: id(),
     key: key(2),
@@ -885,6 +945,7 @@ export type PutCall = Omit<
   | 'isHedge'
   | 'timeToExceed'
   | 'arriveByMs'
+  | 'more'
 > & {
   readonly timeToExceed?: number
   readonly author?: Uint8Array | undefined
@@ -905,6 +966,8 @@ export type PutCall = Omit<
   /** Takes the place of the application's capture. It does not go on the wire either. */
   readonly capture?: PutCapture | undefined
 }
+/** A coordinator's answer to one put. */
+export type PutAnswer = Omit<MessageOf<'put-result'>, 'type' | 'id' | 'more'>
 export type Reply = MessageOf<
   { [Type in keyof Table]: Table[Type]['from'] extends 'asked' ? Type : never }[keyof Table]
 >

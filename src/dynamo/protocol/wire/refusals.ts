@@ -31,10 +31,7 @@ export const noListPage = {
 } as const
 
 export function refusalOf(
-  {
-    type,
-    id
-  }: MessageOf<
+  request: MessageOf<
     | 'fetch'
     | 'fetch-range'
     | 'follow-list'
@@ -47,7 +44,8 @@ export function refusalOf(
   >,
   status: ReplicaStatus
 ): Message {
-  switch (type) {
+  const { id } = request
+  switch (request.type) {
     case 'fetch':
       return { type: 'fetched', id, status, record: undefined, hasGaps: false, version: 0 }
     case 'fetch-range':
@@ -63,9 +61,17 @@ export function refusalOf(
     case 'follow-list':
       return { type: 'list-page', id, status, ...noListPage }
     case 'replicate':
-      return { type: 'replicated', id, status }
-    case 'forward-put':
-      return { type: 'put-result', id, status, ...nothingWritten }
+      return { type: 'replicated', id, status, more: request.more.map(() => status) }
+    case 'forward-put': {
+      const refusal = { status, ...nothingWritten, quorum: undefined }
+      return {
+        type: 'put-result',
+        id,
+        status,
+        ...nothingWritten,
+        more: request.more.map(() => refusal)
+      }
+    }
     case 'handoff':
       return { type: 'handed-off', id, stored: [], copies: [] }
     case 'inspect':

@@ -25,6 +25,7 @@ import {
   partitionOfKey,
   partitionOfList
 } from '../../../dynamo/protocol/partition/routing.ts'
+import type { NumberedPut } from '../../../dynamo/protocol/requests/put-pages.ts'
 import type { Watched } from '../../../dynamo/protocol/requests/watched.ts'
 import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
 import type { PutCall } from '../../../dynamo/protocol/wire/messages.ts'
@@ -49,6 +50,8 @@ export class Protocol {
   readonly #peer: RingPeer
   readonly #driver: Driver
   readonly #startedWallMs: number
+  /** The puts that begin in the next microtask. They wait for it so that they can share pages. */
+  readonly #gatheredPuts: (NumberedPut & { readonly failed: Failed })[] = []
 
   constructor(ringPeer: RingPeer, driver: Driver, startedWallMs: number) {
     this.#startedWallMs = startedWallMs
@@ -338,11 +341,20 @@ export class Protocol {
 
   /** Begins a write. Its outcome settles the call with this number. */
   put(call: number, put: PutCall, failed: Failed): void {
-    this.#driver.begin(() => this.#peer.put(call, put), failed)
+    if (this.#gatheredPuts.push({ call, put, failed }) > 1) return
+    void Promise.resolve().then(() => {
+      const puts = this.#gatheredPuts.splice(0)
+      this.#driver.begin(
+        () => this.#peer.put(puts),
+        error => puts.forEach(each => each.failed(error))
+      )
+    })
   }
 
   /** Ends the read or write of a caller who no longer waits. */
   abandon(call: number): void {
+    const at = this.#gatheredPuts.findIndex(each => each.call === call)
+    if (at >= 0) this.#gatheredPuts.splice(at, 1)
     this.#peer.abandon(call)
   }
 

@@ -4,7 +4,8 @@ import { timedRequestsMax } from '../../../dynamo/core/limits.ts'
 import { RecentMap } from '../../../dynamo/core/containers/recent-map.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
 import type { Traffic } from '../../../dynamo/protocol/inspection/inspector.ts'
-import type { Message } from '../../../dynamo/protocol/wire/messages.ts'
+import type { Message, PutStatus } from '../../../dynamo/protocol/wire/messages.ts'
+import { answersIn, statusesIn } from '../../../dynamo/protocol/wire/pages.ts'
 import { PUT_ERRORS } from '../../sync/requests/results.ts'
 import { by, metric, type Sample } from '../../support/prometheus-text.ts'
 
@@ -78,12 +79,15 @@ export class RequestTimes implements Traffic {
     if (request === undefined) return
     // A reply of `not-owner` counts as no error. It is the normal reply of a fallback, and only
     // makes a writer ask the next peer.
-    const { status } = message
-    this.#observe(
-      request.operation,
-      request.atMs,
-      status === 'ok' || status === 'not-owner' ? undefined : PUT_ERRORS[status][0]
-    )
+    let statuses = [message.status] as readonly PutStatus[]
+    if (message.type === 'replicated') statuses = statusesIn(message)
+    if (message.type === 'put-result') statuses = answersIn(message).map(({ status }) => status)
+    for (const status of statuses)
+      this.#observe(
+        request.operation,
+        request.atMs,
+        status === 'ok' || status === 'not-owner' ? undefined : PUT_ERRORS[status][0]
+      )
   }
 
   /** Measures a call that is made at this peer. */

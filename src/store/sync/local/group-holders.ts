@@ -111,7 +111,7 @@ export class GroupHolders implements Holders {
   keysAtRisk(): number {
     const { departure, index, hints, coordinator } = this.#peer
     const hinted = hints.waiting().reduce((total, { count }) => total + count, 0)
-    return coordinator.open.size + (departure.areCopiesWithHeirs ? hinted : index.keys)
+    return coordinator.size + (departure.areCopiesWithHeirs ? hinted : index.keys)
   }
 
   /**

@@ -29,7 +29,7 @@ import { erasedReason } from '../../../dynamo/core/write-check.ts'
 import { textOf } from '../../support/text.ts'
 import { backoffMs } from '../../../dynamo/core/backoff.ts'
 import { isStoreError } from '../../../dynamo/core/errors.ts'
-import { outboxInFlightMax, timeoutMsMax } from '../../../dynamo/core/limits.ts'
+import { outboxInFlightMax, pagePutsMax, timeoutMsMax } from '../../../dynamo/core/limits.ts'
 import { actorsMaxOf } from '../../../dynamo/core/versions/context-capacity.ts'
 import { DeadlineQueue } from '../../../dynamo/core/containers/deadline-queue.ts'
 import { none } from '../../../dynamo/core/containers/short-list.ts'
@@ -349,7 +349,7 @@ export class Sender {
   #startRequests(): void {
     while (!this.#isStopped && this.#dependencies.connectivity.isReaching) {
       if (this.#inFlight.size >= outboxInFlightMax) return
-      if (this.#burst >= attemptsPerTaskMax) return this.#pauseBurst()
+      if (this.#burst >= this.#burstMax) return this.#pauseBurst()
       const waitMs = this.#rateLimiter.waitMs(
         this.#dependencies.tickets?.held?.terms,
         this.#dependencies.clock.monotonicMs()
@@ -386,6 +386,11 @@ export class Sender {
     if (flight === undefined && isWaiting && entry.rank > this.#order.firstRank)
       this.#notPipelined.add(entry.rank, entry.name)
     else void this.#attempt(entry, flight)
+  }
+
+  /** A peer that forwards its puts pays little for each, and fills a page with them. */
+  get #burstMax(): number {
+    return this.#dependencies.protocol.isFullReplica ? attemptsPerTaskMax : pagePutsMax
   }
 
   #pauseBurst(): void {

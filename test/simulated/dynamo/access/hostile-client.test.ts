@@ -55,7 +55,16 @@ function put(key: string, context = emptyContext, value = bytes('evil')): Messag
     turn: undefined,
     after: []
   }
-  return { type: 'forward-put', id, key: bytes(key), seen, value, request: aRequest(id), ...rest }
+  return {
+    type: 'forward-put',
+    more: [],
+    id,
+    key: bytes(key),
+    seen,
+    value,
+    request: aRequest(id),
+    ...rest
+  }
 }
 
 function handoff(

@@ -81,6 +81,7 @@ describe('a peer that has left', () => {
     const out = new Writer()
     writeMessage(out, {
       type: 'replicate',
+      more: [],
       isOwn: false,
       timeoutMs: 0,
       id: 77,

@@ -101,7 +101,8 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     turn: '0000000000000009',
     after: ['0000000000000007', '0000000000000008'],
     expiresAtMs: 7,
-    timeoutMs: 5000
+    timeoutMs: 5000,
+    more: []
   },
   'put-result': {
     type: 'put-result',
@@ -115,10 +116,30 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     stamp: 5,
     wallTime: 7,
     reason: Uint8Array.of(78, 111),
-    isOverload: true
+    isOverload: true,
+    more: [
+      {
+        status: 'rejected',
+        dot,
+        siblings: 1,
+        stamp: 6,
+        wallTime: 8,
+        reason: Uint8Array.of(78),
+        quorum: { acknowledged: [ada], hinted: [ben], n: 3, isOverload: true }
+      }
+    ]
   },
-  replicate: { type: 'replicate', id: 2, key, record, hintFor: [ada], isOwn: true, timeoutMs: 0 },
-  replicated: { type: 'replicated', id: 2, status: 'overloaded' },
+  replicate: {
+    type: 'replicate',
+    id: 2,
+    key,
+    record,
+    hintFor: [ada],
+    isOwn: true,
+    timeoutMs: 0,
+    more: [{ key, record }]
+  },
+  replicated: { type: 'replicated', id: 2, status: 'overloaded', more: ['ok', 'full'] },
   fetch: {
     type: 'fetch',
     id: 3,

@@ -100,7 +100,7 @@ export class GatewayTrial {
       const open = [...ringPeer.puts.values()]
       handlers.step(() => ringPeer.holdPuts(true))
       this.#when(
-        () => open.every(put => !put.isUnderWay),
+        () => open.every(({ request }) => request?.isUnderWay !== true),
         () => this.#compare(gateway)
       )
     })
