@@ -310,6 +310,10 @@ class Simulation {
     // In a third of the runs, peers serve their own puts from memory. The other runs do without
     // that, because it would hide lost writes from the checks.
     cluster.showsOwnPuts = prng(`own puts ${seed}`).below(3) === 0
+    // A third of the runs are in the middle of a rolling upgrade.
+    const releases = prng(`releases ${seed}`)
+    if (releases.below(3) === 0)
+      for (const peer of cluster.peers) if (releases.below(2) === 0) cluster.olderPeers.add(peer)
     // Drop the messages of the repair mechanisms that this run does without, and some of the orders
     // to garbage-collect a tombstone.
     cluster.withholds = effect =>

@@ -143,6 +143,11 @@ export class Cluster {
    * off by default, because a check would then see a write that the replicas have lost.
    */
   showsOwnPuts = false
+  /**
+   * The peers that speak only the oldest wire version, as during a rolling upgrade. A change holds
+   * for the connections that open afterwards.
+   */
+  readonly olderPeers: Set<PeerId> = new Set()
   /** The ids of the puts that were begun while `showsOwnPuts` was off. A peer asks by `hides`. */
   readonly #hidden = new Set<RequestId>()
   readonly #options: ClusterOptions
@@ -250,6 +255,7 @@ export class Cluster {
     const hides = (request: RequestId): boolean => this.#hidden.delete(request)
     const parts = {
       hides,
+      olderPeers: this.olderPeers,
       peer,
       profile,
       configuration,

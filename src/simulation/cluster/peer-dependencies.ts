@@ -89,6 +89,8 @@ export interface SimulatedPeerDependencies {
    * replicas really hold.
    */
   hides(request: RequestId): boolean
+  /** See `Cluster.olderPeers`. */
+  readonly olderPeers: ReadonlySet<PeerId>
   readonly evictAfterMs: number
   readonly tombstoneGraceMs: number
   /** How many members the peer keeps connections to. */

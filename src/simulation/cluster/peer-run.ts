@@ -24,6 +24,7 @@ import type { Message } from '../../dynamo/protocol/wire/messages.ts'
 import { Inspector } from '../../dynamo/protocol/inspection/inspector.ts'
 import { memberCodeWith, type PeerPlatform } from '../../store/peer/service/member-code.ts'
 import type { RingPeer } from '../../dynamo/protocol/ring-peer.ts'
+import { protocolVersions } from '../../dynamo/protocol/wire/versions.ts'
 import type { PeerOptions } from '../../store/api/options.ts'
 import type { Peer } from '../../store/api/peer.ts'
 import { assert } from '../../dynamo/core/errors.ts'
@@ -216,6 +217,14 @@ export class PeerRun {
       hides: this.#host.parts.hides,
       starts: ringPeer => {
         this.ringPeer = ringPeer
+        const { olderPeers } = this.#host.parts
+        const { wireVersions } = ringPeer
+        const agree = wireVersions.set.bind(wireVersions)
+        wireVersions.set = (other, version) =>
+          agree(
+            other,
+            olderPeers.has(peer) || olderPeers.has(other) ? protocolVersions.min : version
+          )
         ringPeer.heldSiblingsMax =
           this.#host.parts.profile.heldSiblingsMax ?? ringPeer.heldSiblingsMax
         if (ringPeer.member === undefined) return

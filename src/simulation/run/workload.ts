@@ -1,7 +1,8 @@
 /**
  * The main workload of a simulation. Its clients read and write a few keys through any running
  * peer, each with one call at a time. They read, update what they have read, write blindly, delete,
- * and retry with the same request id after an indeterminate outcome.
+ * and retry with the same request id after an indeterminate outcome. A call may also write several
+ * items of a list at once, which then travel as one page.
  *
  * `Client` decides what to call next. `Workload` makes the calls, records each write in the true
  * history (`../checks/causal-history.ts`), and hands the answers to the safety checks. Every value
@@ -237,7 +238,8 @@ export class Workload {
     value: string | undefined,
     known: Knowledge,
     quorum: number,
-    done: (answer: PutAnswer, write: TrueWrite) => void
+    done: (answer: PutAnswer, write: TrueWrite) => void,
+    sloppy?: boolean
   ): void {
     const request = requestOf(
       this.#cluster.nextRequest(peer),
@@ -245,7 +247,7 @@ export class Workload {
     )
     const markers = known.context.writes.filter(isExpiryMarker).length
     const write = this.#history.begin(request, key, value, known.seen, markers)
-    this.attempt(peer, write, known, quorum, answer => done(answer, write))
+    this.attempt(peer, write, known, quorum, answer => done(answer, write), sloppy)
   }
 
   attempt(
@@ -253,10 +255,10 @@ export class Workload {
     write: TrueWrite,
     known: Knowledge,
     quorum: number,
-    done: (answer: PutAnswer) => void
+    done: (answer: PutAnswer) => void,
+    sloppy: boolean = this.sloppy()
   ): void {
     const { key, value, request } = write
-    const sloppy = this.sloppy()
     const before = write.state
     // A write that was refused so far may take effect in this attempt, so it is open again.
     write.state = before === 'refused' ? 'open' : before
@@ -320,6 +322,8 @@ class Client {
   readonly #knowledge = new Map<string, Knowledge>()
   /** The peer of this client's last call. About three calls in four go to that peer again. */
   #home: PeerId | undefined
+  /** The writes of the present call that are still being tried. */
+  #openWrites = 0
 
   constructor(workload: Workload, random: Prng) {
     this.#workload = workload
@@ -360,7 +364,8 @@ class Client {
 
   /**
    * Reads or writes, as `dice` decides, which is a random number below 90. Of 90 calls, 20 read, 40
-   * read and then write, 20 write with the last known context, and 10 write blindly.
+   * read and then write, 20 write with the last known context, and 10 write blindly. For an item
+   * of the list, the first 20 read the whole list, and the other 20 write a page of it.
    */
   #readOrWrite(peer: PeerId, key: string, dice: number): void {
     const workload = this.#workload
@@ -368,6 +373,7 @@ class Client {
     else if (dice < 20) this.#read(peer, key, () => this.scheduleNextCall())
     else if (dice < 60)
       this.#read(peer, key, known => this.#write(peer, key, known, workload.freshValue()))
+    else if (dice < 80 && key.startsWith(list)) this.#writePage(peer)
     else if (dice < 80) this.#write(peer, key, this.#knowledgeOf(key), workload.freshValue())
     else this.#write(peer, key, NOTHING, workload.freshValue())
   }
@@ -394,9 +400,37 @@ class Client {
   }
 
   #write(peer: PeerId, key: string, known: Knowledge, value: string | undefined): void {
+    this.#openWrites = 1
     this.#workload.put(peer, key, value, known, this.#drawW(), (answer, write) =>
       this.#onWriteAnswered(write, known, answer, 0)
     )
+  }
+
+  /** The puts of a page share their quorum. Some delete, and some are blind. */
+  #writePage(peer: PeerId): void {
+    const workload = this.#workload
+    const [w, sloppy] = [this.#drawW(), workload.sloppy()]
+    const keys = workload.listKeys.slice(this.#random.below(workload.listKeys.length - 1))
+    this.#openWrites = keys.length
+    for (const key of keys) {
+      const dice = this.#random.below(10)
+      const known = dice === 0 ? NOTHING : this.#knowledgeOf(key)
+      const answered = (answer: PutAnswer, write: TrueWrite): void =>
+        this.#onWriteAnswered(write, known, answer, 0)
+      workload.put(
+        peer,
+        key,
+        dice === 1 ? undefined : workload.freshValue(),
+        known,
+        w,
+        answered,
+        sloppy
+      )
+    }
+  }
+
+  #writeEnded(): void {
+    if (--this.#openWrites === 0) this.scheduleNextCall()
   }
 
   #onWriteAnswered(write: TrueWrite, known: Knowledge, answer: PutAnswer, retries: number): void {
@@ -406,9 +440,9 @@ class Client {
         seen: new Set([...known.seen, write.request])
       })
       if (retries === 0 && this.#random.below(repeatedOneIn) === 0) this.#repeatLater(write, known)
-      return this.scheduleNextCall()
+      return this.#writeEnded()
     }
-    if (retries >= RETRIES_MAX || this.#random.below(2) === 0) return this.scheduleNextCall()
+    if (retries >= RETRIES_MAX || this.#random.below(2) === 0) return this.#writeEnded()
     this.#workload.later(this.#random.below(3000), () => this.#retry(write, known, retries + 1))
   }
 
@@ -426,7 +460,7 @@ class Client {
 
   #retry(write: TrueWrite, known: Knowledge, retries: number): void {
     const peer = this.#workload.peer(undefined)
-    if (peer === undefined) return this.scheduleNextCall()
+    if (peer === undefined) return this.#writeEnded()
     this.#workload.attempt(peer, write, known, this.#drawW(), answer =>
       this.#onWriteAnswered(write, known, answer, retries)
     )

@@ -43,9 +43,9 @@ export const accessBugs: readonly PlantedBug[] = [
     name: 'room-grant-writes-its-key',
     breaks: 'a client with a grant for a room stores values under the key of that room',
     file: 'dynamo/protocol/access/client-requests.ts',
-    find: "grantsKey(grants, 'write', request.key)",
+    find: "grantsKey(grants, 'write', put.key)",
     replace:
-      "grantsKey(grants, 'write', request.key) || grantsRoom(grants, 'write', request.key.subarray(10))",
+      "grantsKey(grants, 'write', put.key) || grantsRoom(grants, 'write', put.key.subarray(10))",
     foundBy: hostile
   },
   {

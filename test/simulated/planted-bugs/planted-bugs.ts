@@ -25,6 +25,7 @@ import { moveBugs } from './move-bugs.ts'
 import { outboxBugs } from './outbox-bugs.ts'
 import { overloadBugs } from './overload-bugs.ts'
 import type { PlantedBug } from './planted-bug.ts'
+import { pageBugs } from './page-bugs.ts'
 import { presenceBugs } from './presence-bugs.ts'
 import { teamBugs } from './team-bugs.ts'
 import { textBugs } from './text-bugs.ts'
@@ -62,6 +63,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   ...viewBugs,
   ...outboxBugs,
   ...overloadBugs,
+  ...pageBugs,
   ...batchBugs,
   ...moveBugs,
   ...linkBugs,
@@ -313,7 +315,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'retry-sent-as-own',
     breaks: 'a coordinator is accused of the lies that its retry passes on',
     file: 'dynamo/protocol/requests/put-coordinator.ts',
-    find: ' && this.#write.wallTime > 0',
+    find: ' && this.#puts.every(put => put.write?.wallTime !== 0)',
     replace: '',
     foundBy: 'simulated/simulation/lies.test.ts'
   },
@@ -615,7 +617,7 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'hedges-without-budget',
     breaks: 'every put of a slow ring is sent twice',
     file: 'dynamo/protocol/requests/hedging.ts',
-    find: 'this.#tokens -= 1',
+    find: 'this.#tokens -= puts',
     replace: 'this.#tokens -= 0',
     foundBy: 'simulated/dynamo/requests/slow-server.test.ts'
   },
@@ -811,8 +813,8 @@ export const plantedBugs: readonly PlantedBug[] = [
     name: 'no-hint-for-silent-owner',
     breaks: 'a silent owner gets no hint when no fallback is left',
     file: 'dynamo/protocol/requests/put-coordinator.ts',
-    find: 'if (this.#write !== undefined) spawn',
-    replace: 'if (this.#write === undefined) spawn'
+    find: 'if (write !== undefined) spawn',
+    replace: 'if (write === undefined) spawn'
   },
   {
     name: 'fallback-coordinator-hints-once',

@@ -41,13 +41,17 @@ export function isClientRequest(message: Message): message is ClientRequest {
   return isForAnyone(message) && !controlMessages.some(type => type === message.type)
 }
 
+export function mayPut(grants: readonly Grant[], put: Pick<KeyCopy, 'key'>): boolean {
+  return grantsKey(grants, 'write', put.key)
+}
+
 /** Returns true if `grants` allow the request. A `handoff` needs {@link isOwnWrite} besides. */
 export function isGranted(grants: readonly Grant[], request: ClientRequest): boolean {
   switch (request.type) {
     case 'forward-put':
       // Each put of a page is authorised by itself (`../requests/replica-server.ts`), so that one
       // without a grant does not stop the others.
-      return [request, ...request.more].some(({ key }) => grantsKey(grants, 'write', key))
+      return [request, ...request.more].some(put => mayPut(grants, put))
     case 'fetch':
       // A `fetch` that waits is a watch, which may be of a whole list.
       return request.isList && request.waitMs > 0

@@ -217,7 +217,8 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   get #wouldOvertake(): boolean {
     const earlier = this.#earlierPut
     if (earlier === undefined) return false
-    if (earlier.#state === 'queued') return true
+    // A page may be a large message, which a small one overtakes on the link.
+    if (earlier.#state === 'queued' || earlier.#puts.length > 1) return true
     const { health, self } = this.dependencies
     const earlierCoordinator = earlier.#attempts.at(-1)?.to ?? self
     if (health.isAvoided(earlierCoordinator, this.#owners))

@@ -10,13 +10,14 @@
 import { equalBytes } from '../../core/bytes/bytes.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
-import { grantsKey, type Grant } from '../../core/members/grants.ts'
+import type { Grant } from '../../core/members/grants.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import { recordHashBytes } from '../../core/versions/record-hash.ts'
 import { isAtHand, isWhole, siblingsFrom, withValues } from '../../core/versions/record-values.ts'
 import { sizesOnly } from '../../core/versions/record-excerpts.ts'
 import { excerpt } from '../../core/versions/held-records.ts'
 import { valueBytes, type StoredRecord } from '../../core/versions/record.ts'
+import { mayPut } from '../access/client-requests.ts'
 import type { ListPlaces } from '../access/client-writes.ts'
 import type { Gate } from '../access/gate.ts'
 import type { Rights } from '../access/rights.ts'
@@ -206,7 +207,7 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     // the sequencer. The client's grants are read now, because it may have disconnected by then.
     const grants = this.dependencies.gate.clients.get(from)?.terms.grants
     // `rights.ts` lets a page pass if the client may write any of its keys.
-    if (grants !== undefined && !grantsKey(grants, 'write', put.key))
+    if (grants !== undefined && !mayPut(grants, put))
       return reply({ ...nothingWritten, status: 'forbidden' })
     if (put.turn === undefined && put.after.length === 0)
       return this.#start(from, grants, put, reply)

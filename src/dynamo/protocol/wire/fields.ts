@@ -147,6 +147,21 @@ export function word<Word extends string>(number: number, words: readonly Word[]
   )
 }
 
+/** Up to `most` values of an enumeration, as one byte each. */
+export function words<Word extends string>(
+  number: number,
+  all: readonly Word[],
+  most: number
+): Field<readonly Word[]> {
+  const pack = (some: readonly Word[]): Uint8Array =>
+    Uint8Array.from(some, each => all.indexOf(each) + 1)
+  const wordOf = (byte: number): Word => {
+    need(byte > 0 && byte <= all.length, 'a list of known values')
+    return all[byte - 1] as Word
+  }
+  return packed(number, most, pack, bytes => Array.from(bytes, wordOf))
+}
+
 /** A nested message with its own encoder and decoder. */
 export function nested<Value>(
   number: number,

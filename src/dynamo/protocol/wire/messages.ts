@@ -88,6 +88,7 @@ import {
   peers,
   uint,
   word,
+  words,
   type Codec,
   type Field,
   type Fields,
@@ -484,8 +485,8 @@ export const messages = {
   replicated: message(4, 'asked', {
     id: id(),
     status: word(2, replicaStatuses),
-    /** One status for each further record. */
-    more: more(word(3, replicaStatuses))
+    /** One byte for each further record, with the number of its status. */
+    more: { ...words(3, replicaStatuses, pagePutsMax - 1), since: 8 }
   }),
   fetch: message(5, 'anyone', {
     id: id(),
