@@ -324,6 +324,7 @@ function unanswered(request: RequestId, context: Seen): PutAnswer {
     status: 'crashed',
     reason: undefined,
     isOverload: false,
+    isAlone: false,
     mayHaveHappened: true,
     dot: undefined,
     stamp: 0,

@@ -196,6 +196,7 @@ export const messagesByType: {
   'forward-put': fc
     .record({
       type: fc.constant('forward-put'),
+      isConditional: fc.boolean(),
       id,
       key,
       seen: fc.record({ context, writes: fc.array(fc.record({ request, dot }), { maxLength: 8 }) }),
@@ -232,6 +233,7 @@ export const messagesByType: {
     .map(put => (put.more.length === 0 ? put : { ...put, turn: undefined, after: [] })),
   'put-result': fc.record({
     type: fc.constant('put-result'),
+    isAlone: fc.boolean(),
     more: fewOf(
       fc.record({
         status: fc.constantFrom(...putStatuses),
@@ -240,6 +242,7 @@ export const messagesByType: {
         stamp: fc.nat(),
         wallTime: fc.nat(),
         reason: fc.option(fc.uint8Array({ maxLength: 40 }), { nil: undefined }),
+        isAlone: fc.boolean(),
         quorum: fc.option(
           fc.record({
             acknowledged: peers,
@@ -265,6 +268,7 @@ export const messagesByType: {
   }),
   replicate: fc.record({
     type: fc.constant('replicate'),
+    isConditional: fc.boolean(),
     id,
     key,
     record,
@@ -273,7 +277,13 @@ export const messagesByType: {
     timeoutMs: fc.nat(600_000),
     more: fewOf(fc.record({ key, record }))
   }),
-  replicated: fc.record({ type: fc.constant('replicated'), id, status, more: fewOf(status) }),
+  replicated: fc.record({
+    type: fc.constant('replicated'),
+    id,
+    status,
+    more: fewOf(status),
+    alone: fc.subarray([0, 1, 9, 63])
+  }),
   fetch: fc.record({
     type: fc.constant('fetch'),
     id,

@@ -1,7 +1,8 @@
-/** The planted bugs of the pages in which puts travel. */
+/** The planted bugs of the pages in which puts travel, and of the puts that need no read. */
 import type { PlantedBug } from './planted-bug.ts'
 
 const foundBy = 'simulated/dynamo/requests/pages.test.ts'
+const byNewEntries = 'simulated/store/collections/new-entries.test.ts'
 
 export const pageBugs: readonly PlantedBug[] = [
   {
@@ -9,7 +10,7 @@ export const pageBugs: readonly PlantedBug[] = [
     breaks: "a client writes anybody's key beside one of its own",
     file: 'dynamo/protocol/requests/replica-server.ts',
     find: 'grants !== undefined && !mayPut(grants, put)',
-    replace: 'false',
+    replace: 'grants?.length === 0 && !mayPut(grants, put)',
     foundBy
   },
   {
@@ -32,9 +33,8 @@ export const pageBugs: readonly PlantedBug[] = [
     name: 'page-is-acknowledged-at-its-first-copy',
     breaks: 'an owner acknowledges writes before they are durable',
     file: 'dynamo/protocol/requests/replica-server.ts',
-    find: 'this.#store(from, page, copy, status => answer(index, status))',
-    replace:
-      'this.#store(from, page, copy, status => copies.forEach((_, at) => answer(at, status)))'
+    find: 'answer(index, status)',
+    replace: 'copies.forEach((_, at) => answer(at, status))'
   },
   {
     name: 'put-overtakes-its-page',
@@ -51,5 +51,29 @@ export const pageBugs: readonly PlantedBug[] = [
     find: 'versions.with(peer) >= 8',
     replace: 'versions.with(peer) >= 7',
     foundBy
+  },
+  {
+    name: 'condition-is-not-checked',
+    breaks: 'a put that is refused has been stored all the same',
+    file: 'dynamo/protocol/replica/replica-operation.ts',
+    find: '!copy.siblings.every(isSeen)',
+    replace: 'copy.siblings.some(isSeen)',
+    foundBy: byNewEntries
+  },
+  {
+    name: 'stale-coordinator-stands-for-a-read',
+    breaks: 'a put stays beside an acknowledged value that it should replace',
+    file: 'dynamo/protocol/requests/put-coordinator.ts',
+    find: ' && !put.isDoubted',
+    replace: '',
+    foundBy: byNewEntries
+  },
+  {
+    name: 'refused-guess-is-not-superseded',
+    breaks: 'a put counts twice after a coordinator was silent',
+    file: 'store/sync/requests/update.ts',
+    find: 'requests: () => [storedRequest(firstId, value)]',
+    replace: 'requests: () => []',
+    foundBy: byNewEntries
   }
 ]

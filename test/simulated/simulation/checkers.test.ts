@@ -39,6 +39,7 @@ function acknowledgement(acknowledged: readonly PeerId[], w: number): PutAnswer 
     reason: undefined,
     mayHaveHappened: true,
     isOverload: false,
+    isAlone: false,
     dot,
     stamp: 1,
     wallTime: 0,
@@ -254,6 +255,7 @@ describe('the safety checks of the true history', () => {
     const copy = record([1, 1, 'one'])
     const ask = {
       type: 'replicate',
+      isConditional: false,
       more: [],
       id: 7,
       key: encodeUtf8('k'),
@@ -263,7 +265,13 @@ describe('the safety checks of the true history', () => {
       timeoutMs: 0
     } as const
     checks.sent('ben' as PeerId, peer, ask)
-    checks.sent(peer, 'ben' as PeerId, { type: 'replicated', more: [], id: 7, status: 'ok' })
+    checks.sent(peer, 'ben' as PeerId, {
+      type: 'replicated',
+      alone: [],
+      more: [],
+      id: 7,
+      status: 'ok'
+    })
     expect(checks.problems).toEqual([expect.stringContaining('holds k durably before it does')])
     checks.becameDurable(peer, [
       {
@@ -272,7 +280,13 @@ describe('the safety checks of the true history', () => {
         value: encodeRow({ epoch: 1, minted: 1, record: copy })
       }
     ])
-    checks.sent(peer, 'ben' as PeerId, { type: 'replicated', more: [], id: 7, status: 'ok' })
+    checks.sent(peer, 'ben' as PeerId, {
+      type: 'replicated',
+      alone: [],
+      more: [],
+      id: 7,
+      status: 'ok'
+    })
     expect(checks.problems).toHaveLength(1)
   })
 })

@@ -48,6 +48,7 @@ export class Liar {
   replicate(to: PeerId, key: string, record: StoredRecord, hintFor: readonly PeerId[] = []): void {
     this.send(to, {
       type: 'replicate',
+      isConditional: false,
       more: [],
       id: this.nextId(),
       key: encodeUtf8(key),

@@ -74,6 +74,7 @@ async function forgedEpochs(scene: LieScene): Promise<void> {
   }
   liar.send(first, {
     type: 'forward-put',
+    isConditional: false,
     more: [],
     patienceMs: 0,
     isHedge: false,

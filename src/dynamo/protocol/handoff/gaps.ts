@@ -103,6 +103,11 @@ export class Gaps extends Machine<GapsDependencies> {
     return this.#sourcesByPartition.has(partition) && this.#awaitedSources(partition).length > 0
   }
 
+  /** True if this peer can tell that a key of the partition is absent. */
+  isComplete(partition: number): boolean {
+    return this.isOwner(partition) && !this.isIn(partition)
+  }
+
   /** True while a gap has a reachable source. */
   get isFilling(): boolean {
     const hasSource = (partition: number): boolean =>

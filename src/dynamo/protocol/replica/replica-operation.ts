@@ -45,6 +45,7 @@ import {
   valueBytes,
   type NewWrite,
   type Seen,
+  type Sibling,
   type StoredRecord,
   type ValueSize,
   type WholeRecord
@@ -372,6 +373,8 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     // A key without a row may just have lost its tombstone to reaping. The context of that
     // tombstone is remembered for a while, and then stands in for the copy.
     const copy = row?.record ?? this.dependencies.reaped.contextOf(write.key) ?? emptyRecord
+    const isSeen = ({ dot }: Sibling<ValueSize>): boolean => covers(write.seen.context, dot)
+    if (write.isConditional === true && !copy.siblings.every(isSeen)) return 'outdated'
     const next = this.#nextEpochAndCounter(row, copy.context, usedDots(write.seen, graves))
     if (next === undefined) return 'wait'
     const dot: Dot = { actor: actorOf(this.mintingId, next.epoch), counter: next.counter }
@@ -595,7 +598,7 @@ export interface MintedWrite extends Pick<
 
 type Limit = 'too-many-siblings' | 'max-keys' | 'hints-full'
 
-type PutOutcome = RowChange | 'wait' | Limit | 'rejected'
+type PutOutcome = RowChange | 'wait' | Limit | 'rejected' | 'outdated'
 
 /** What a mint and a merge both ask of their caller, and report to it. */
 interface WriteListener {
@@ -618,7 +621,7 @@ export type Admits = (
 
 export interface MintListener extends WriteListener {
   readonly admits: Admits
-  refused(why: Limit | 'rejected'): void
+  refused(why: Limit | 'rejected' | 'outdated'): void
   /** Called when the dot is decided. Returns the effects that wait until it is durable. */
   minted(write: MintedWrite, record: StoredRecord): readonly Effect[]
 }

@@ -7,6 +7,7 @@ import { InFlightMap } from '../../core/containers/in-flight-map.ts'
 import { RecentMap } from '../../core/containers/recent-map.ts'
 import type { PeerId } from '../../core/identifiers.ts'
 import { rememberedRequestsMax } from '../../core/limits.ts'
+import type { Gaps } from '../handoff/gaps.ts'
 import { Machine } from '../machine/io.ts'
 import { partitionOfKey } from '../partition/routing.ts'
 import type { ReplicaOperations } from '../replica/replica-operation.ts'
@@ -21,6 +22,7 @@ import { quorumIn } from './quorum-request.ts'
 
 export interface OpenPutsDependencies extends PutCoordinatorDependencies {
   readonly operations: ReplicaOperations
+  readonly gaps: Pick<Gaps, 'isComplete'>
   /**
    * This very object. The dependencies are passed on to each `PutCoordinator`, which calls back
    * through this field to have its answer remembered, and to say that it has ended.
@@ -115,6 +117,8 @@ export class OpenPuts extends Machine<OpenPutsDependencies> {
       underway.page.tally.needed === quorumFor(underway.page.firstOwners.length)
     )
       return void underway.callers.push(repeated)
+    if (put.isConditional === true && !this.dependencies.gaps.isComplete(partition))
+      return done({ ...nothingWritten, status: 'outdated' })
     // A retry of a write that still waits for the disk adds nothing to the backlog.
     if (underway === undefined && !this.dependencies.shedding.takes('put', put.timeoutMs))
       return done({ ...nothingWritten, status: 'overloaded' })

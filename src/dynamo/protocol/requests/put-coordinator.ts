@@ -85,6 +85,8 @@ export class CoordinatedPut {
   isSettled = false
   /** True if the local replica has not stored it. */
   isRefused = false
+  /** True once a peer has stored a conditional put, and may hold another write beside it. */
+  isDoubted = false
   /** The peers that have stored this write, although they have refused others of its page. */
   takenBy: readonly PeerId[] = none
 
@@ -160,9 +162,17 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
   }
 
   /** True if the put may join this page, which must still be gathering. */
-  takes(from: PeerId, { w, sloppy, timeoutMs }: PutCall, partition: number): boolean {
+  takes(
+    from: PeerId,
+    { w, sloppy, timeoutMs, isConditional }: PutCall,
+    partition: number
+  ): boolean {
     const first = this.#put
-    const isAlike = w === first.w && sloppy === first.sloppy && timeoutMs === first.timeoutMs
+    const isAlike =
+      w === first.w &&
+      sloppy === first.sloppy &&
+      timeoutMs === first.timeoutMs &&
+      isConditional === first.isConditional
     const hasSpace = this.#puts.length < pagePutsMax && !this.#callerHasValue
     return isAlike && hasSpace && from === this.#from && partition === this.partition
   }
@@ -312,7 +322,8 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
         hintFor,
         isOwn,
         timeoutMs: Math.max(Math.floor(this.deadlineMs - this.nowMs), 1),
-        more
+        more,
+        isConditional: this.#put.isConditional === true
       })
     if (isDeferred) return deferredCopies.send(peer, send)
     deferredCopies.release(peer)
@@ -348,6 +359,9 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
     }
     const statuses = statusesIn(reply)
     if (statuses.length !== this.#puts.length) return this.#onReply(from, 'failed')
+    if (this.#put.isConditional === true)
+      for (const [index, put] of this.#puts.entries())
+        put.isDoubted ||= statuses[index] === 'ok' && !reply.alone.includes(index)
     const refusal = statuses.find(status => status !== 'ok')
     if (refusal !== undefined)
       for (const [index, put] of this.#puts.entries())
@@ -442,6 +456,8 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
   #answer(put: CoordinatedPut, { status, acknowledged, hinted, isOverload }: Verdict): void {
     if (put.isSettled) return
     put.isSettled = true
+    const { routing } = this.dependencies
+    const { serving, next } = routing.rings()
     const { dot, stamp, wallTime, siblings } = put.write ?? nothingWritten
     const answer = {
       status,
@@ -453,12 +469,14 @@ export class PutCoordinator extends QuorumRequest<PutCoordinatorDependencies> {
       siblings,
       n: this.firstOwners.length,
       reason: undefined,
-      isOverload
+      isOverload,
+      // A retry has met no condition, and a read during a ring change asks the owners of both rings.
+      isAlone:
+        this.#put.isConditional === true && !put.isDoubted && wallTime > 0 && serving === next
     }
-    const { self } = this.dependencies.routing
     // The answer is remembered for a retry. An owner need not do that for its own caller: the
     // answer cannot get lost, and the stored record detects a retry.
-    const isOwnersOwnPut = this.#from === self && this.firstOwners.includes(self)
+    const isOwnersOwnPut = this.#from === routing.self && this.firstOwners.includes(routing.self)
     if (status === 'ok' && !isOwnersOwnPut)
       this.dependencies.coordinator.remembered.set(put.name, answer)
     for (const done of put.callers.splice(0)) done(answer)

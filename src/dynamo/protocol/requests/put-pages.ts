@@ -5,7 +5,7 @@
  *
  * A page is not atomic. Each of its puts has its own request id, dot and outcome.
  */
-import { toMapKey } from '../../core/bytes/bytes.ts'
+import { equalBytes, toMapKey } from '../../core/bytes/bytes.ts'
 import { pageBytesMax, pagedValueBytesMax, pagePutsMax } from '../../core/limits.ts'
 import { partitionOfKey } from '../partition/routing.ts'
 import type { PutCall } from '../wire/messages.ts'
@@ -19,6 +19,7 @@ export interface NumberedPut {
 
 /** A page has the shortest timeout of its puts, which may cost a put this share of its own. */
 const timeoutShareMax = 1 / 16
+const nobody = new Uint8Array(0)
 
 interface Page {
   readonly request: PutRequest
@@ -73,7 +74,8 @@ function takes({ first, puts, bytes }: Page, put: PutCall, moreBytes: number): b
     put.w === first.w &&
     put.sloppy === first.sloppy &&
     put.notHere === first.notHere &&
-    put.author === first.author &&
+    put.isConditional === first.isConditional &&
+    equalBytes(put.author ?? nobody, first.author ?? nobody) &&
     Math.abs(put.timeoutMs - first.timeoutMs) <= first.timeoutMs * timeoutShareMax
   )
 }

@@ -145,7 +145,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   /** True if a coordinator vanished without an answer, or replicated before its own disk failed. */
   #mayHaveWritten = false
   /**
-   * The refusal that the caller gets if the put fails. `list-full` and `rejected` are stored here,
+   * The refusal that the caller gets if the put fails. `list-full`, `rejected` and `outdated` are stored here,
    * and fail the put at once (`#onRefusal`). `quorum` and `too-many-siblings` are stored here while
    * a second owner is asked, so that one malicious owner cannot block the put. If that second owner
    * acknowledges the put, it succeeds after all.
@@ -539,6 +539,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       turn,
       after,
       isHedge,
+      isConditional: this.#put.isConditional === true,
       arriveByMs: clocks.wallMsAt(to, this.#deadlineMs + clockErrorMs),
       patienceMs: attempt.patienceMs,
       more: puts.slice(1).map(open => this.#toSend(open, to))
@@ -644,12 +645,13 @@ export class PutRequest extends Machine<PutRequestDependencies> {
     if (status === 'declined') return this.#onDeclined(from)
     if (status === 'expired') return this.#onTimer()
     this.#mayHaveWritten ||= mayHaveLeftWrite(answer)
-    // These two refusals are final, and no second owner is asked. After `list-full`, another owner
+    // These three refusals are final, and no second owner is asked. After `list-full`, another owner
     // may not have the list's latest items yet, and would take one too many. `rejected` comes from
     // the app's validator, and the coordinator has already checked it against a read from the other
-    // owners.
-    if (status === 'list-full' || status === 'rejected') this.#decisiveRefusal = { from, answer }
-    // The put fails here after one of those two. It also fails if this refusal, of whatever kind,
+    // owners. After `outdated`, the caller reads the key itself.
+    if (status === 'list-full' || status === 'rejected' || status === 'outdated')
+      this.#decisiveRefusal = { from, answer }
+    // The put fails here after one of those three. It also fails if this refusal, of whatever kind,
     // comes after `#confirmRefusal` has kept a first one in order to hear a second owner.
     if (this.#decisiveRefusal !== undefined) return this.#fail()
     if (status === 'quorum' || status === 'too-many-siblings')
@@ -731,6 +733,7 @@ export class PutRequest extends Machine<PutRequestDependencies> {
       status,
       reason,
       isOverload: answer.isOverload,
+      isAlone: answer.isAlone,
       mayHaveHappened,
       dot,
       stamp,

@@ -128,11 +128,29 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
 
   replicate(from: PeerId, page: MessageOf<'replicate'>): void {
     const copies = copiesIn(page)
+    const alone: number[] = []
     const answer = collecting<ReplicaStatus>(copies.length, statuses =>
-      this.io.send(from, replicatedOf(page.id, statuses))
+      this.io.send(
+        from,
+        replicatedOf(
+          page.id,
+          statuses,
+          alone.sort((a, b) => a - b)
+        )
+      )
     )
     for (const [index, copy] of copies.entries())
-      this.#store(from, page, copy, status => answer(index, status))
+      this.#store(from, page, copy, (status, merged) => {
+        if (page.isConditional && merged && this.#holdsOnly(copy, merged)) alone.push(index)
+        answer(index, status)
+      })
+  }
+
+  /** True if this peer is sure that it has no write of the key but the one that was sent. */
+  #holdsOnly({ key, record }: KeyCopy, { siblings }: StoredRecord): boolean {
+    const { routing, gaps } = this.dependencies
+    const isSent = siblings.length === 1 && siblings[0]?.request === record.siblings[0]?.request
+    return isSent && gaps.isComplete(partitionOfKey(routing.ring(), key))
   }
 
   /** Merges one copy of a page. Only the first call of `answer` counts. */
@@ -140,7 +158,7 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     from: PeerId,
     { hintFor, isOwn, timeoutMs }: MessageOf<'replicate'>,
     { key, record: sent }: KeyCopy,
-    answer: (status: ReplicaStatus) => void
+    answer: (status: ReplicaStatus, merged?: StoredRecord) => void
   ): void {
     const { operations, hints, admission } = this.dependencies
     const record = this.#withOwnValues(sent)
@@ -152,6 +170,7 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
     // Change capture, which feeds the app's hooks and history, sees each replicated record.
     this.dependencies.writeCheck.capture?.saw(key, record)
     const askedMs = this.nowMs
+    let stored: StoredRecord | undefined
     const source = { peer: from, as: isOwn ? 'own' : 'relayed' } as const
     // The callbacks run when the merge is applied. `settled` runs once the write is durable, and
     // also after `refused` and `lacks`.
@@ -163,14 +182,14 @@ export class ReplicaServer extends Machine<ReplicaServerDependencies> {
         this.#refusal(key, hintFor) === undefined && hints.takes(source, hintFor, key, merged),
       refused: limit =>
         answer(this.#refusal(key, hintFor) ?? (limit === 'too-many-siblings' ? 'full' : limit)),
-      hints: merged => hints.store(hintFor, key, merged),
+      hints: merged => hints.store(hintFor, key, (stored = merged)),
       then: hintsStored(hintFor, key),
       lacks: () => answer('failed'),
       settled: () => {
         admission.served(this.nowMs - askedMs)
-        answer('ok')
+        answer('ok', stored)
       },
-      fail: answer
+      fail: failure => answer(failure)
     })
   }
 

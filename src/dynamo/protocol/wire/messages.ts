@@ -115,7 +115,8 @@ const putStatuses = [
   'rejected',
   'deferred',
   'declined',
-  'expired'
+  'expired',
+  'outdated'
 ] as const
 
 const visitStatuses = [...replicaStatuses, 'read-only'] as const
@@ -175,7 +176,8 @@ export const parts = {
     wallTime: uint(5),
     reason: optionalBytes(6, 3 * reasonLengthMax),
     /** Absent: that of the result before this one. */
-    quorum: part(7, 'PutQuorum', codecOf('the quorum of a put', putQuorum))
+    quorum: part(7, 'PutQuorum', codecOf('the quorum of a put', putQuorum)),
+    isAlone: bool(8)
   },
   /** A copy. Some of its values may be left out. */
   KeyCopy: { key: key(1), record: needed(record(2)) },
@@ -429,7 +431,12 @@ export const messages = {
        * Further puts, which share the fields that they lack with the first. A put with a `turn` or an
        * `after` has none.
        */
-      more: more(pagedPut)
+      more: more(pagedPut),
+      /**
+       * Each put is `outdated`, and not written, unless the receiver is sure that it holds no write
+       * of the key which the put has not seen.
+       */
+      isConditional: { ...bool(21), since: 8 }
     },
     ({ more, turn, after }) => more.length === 0 || (turn === undefined && after.length === 0)
   ),
@@ -460,7 +467,9 @@ export const messages = {
     /** True if the quorum was missed because owners are overloaded, and not because they are away. */
     isOverload: bool(11),
     /** One result for each further put. */
-    more: more(pagedResult)
+    more: more(pagedResult),
+    /** True if each peer that has acknowledged a conditional put is sure to hold no other write. */
+    isAlone: { ...bool(13), since: 8 }
   }),
   /**
    * A page of records to merge, and to acknowledge once all are durable. A large value that the
@@ -480,13 +489,17 @@ export const messages = {
     /** The time that the put has left. A disk that needs longer is `overloaded`. 0 for no limit. */
     timeoutMs: uint(6, timeoutMsMax),
     /** Further records, for which the other fields hold too. */
-    more: more(keyCopy(7))
+    more: more(keyCopy(7)),
+    /** True for the records of conditional puts, which the reply tells more of. */
+    isConditional: { ...bool(8), since: 8 }
   }),
   replicated: message(4, 'asked', {
     id: id(),
     status: word(2, replicaStatuses),
     /** One byte for each further record, with the number of its status. */
-    more: { ...words(3, replicaStatuses, pagePutsMax - 1), since: 8 }
+    more: { ...words(3, replicaStatuses, pagePutsMax - 1), since: 8 },
+    /** The indexes of the conditional puts beside which the sender is sure to hold no other write. */
+    alone: { ...numbers(4, pagePutsMax), since: 8 }
   }),
   fetch: message(5, 'anyone', {
     id: id(),
@@ -947,7 +960,9 @@ export type PutCall = Omit<
   | 'timeToExceed'
   | 'arriveByMs'
   | 'more'
+  | 'isConditional'
 > & {
+  readonly isConditional?: boolean | undefined
   readonly timeToExceed?: number
   readonly author?: Uint8Array | undefined
   /**
@@ -1090,5 +1105,6 @@ export const nothingWritten = {
   siblings: 0,
   n: 0,
   reason: undefined,
-  isOverload: false
+  isOverload: false,
+  isAlone: false
 } as const

@@ -28,18 +28,38 @@ export function statusesIn({ status, more }: MessageOf<'replicated'>): readonly 
 
 export function answersIn(page: MessageOf<'put-result'>): readonly PutAnswer[] {
   let quorum: Quorum = page
-  const others = mapped(page.more, ({ status, dot, siblings, stamp, wallTime, reason, ...own }) => {
-    const { acknowledged, hinted, n, isOverload } = (quorum = own.quorum ?? quorum)
-    return { status, dot, stamp, wallTime, acknowledged, hinted, siblings, n, reason, isOverload }
+  const others = mapped(page.more, result => {
+    const { status, dot, stamp, wallTime, siblings, reason, isAlone } = result
+    const { acknowledged, hinted, n, isOverload } = (quorum = result.quorum ?? quorum)
+    return {
+      status,
+      dot,
+      stamp,
+      wallTime,
+      acknowledged,
+      hinted,
+      siblings,
+      n,
+      reason,
+      isOverload,
+      isAlone
+    }
   })
   return [page, ...others]
 }
 
 export function replicatedOf(
   id: number,
-  statuses: readonly ReplicaStatus[]
+  statuses: readonly ReplicaStatus[],
+  alone: readonly number[] = none
 ): MessageOf<'replicated'> {
-  return { type: 'replicated', id, status: statuses[0] as ReplicaStatus, more: rest(statuses) }
+  return {
+    type: 'replicated',
+    id,
+    status: statuses[0] as ReplicaStatus,
+    more: rest(statuses),
+    alone
+  }
 }
 
 export function putResultOf(id: number, answers: readonly PutAnswer[]): MessageOf<'put-result'> {

@@ -61,7 +61,7 @@ export function refusalOf(
     case 'follow-list':
       return { type: 'list-page', id, status, ...noListPage }
     case 'replicate':
-      return { type: 'replicated', id, status, more: request.more.map(() => status) }
+      return { type: 'replicated', id, status, more: request.more.map(() => status), alone: [] }
     case 'forward-put': {
       const refusal = { status, ...nothingWritten, quorum: undefined }
       return {

@@ -29,6 +29,7 @@ import type { NumberedPut } from '../../../dynamo/protocol/requests/put-pages.ts
 import type { Watched } from '../../../dynamo/protocol/requests/watched.ts'
 import type { RingPeer } from '../../../dynamo/protocol/ring-peer.ts'
 import type { PutCall } from '../../../dynamo/protocol/wire/messages.ts'
+import { readsPages } from '../../../dynamo/protocol/wire/pages.ts'
 import { countedOwners, writeQuorum } from './counted-peers.ts'
 import type { Driver } from './driver.ts'
 import { mayHaveOrphans } from '../../../dynamo/protocol/serverless/orphans.ts'
@@ -280,6 +281,20 @@ export class Protocol {
   /** The owners whose copies this peer relies on. A full replica relies on its own alone. */
   ownersReliedOn(key: Uint8Array): readonly PeerId[] {
     return reliedOnAmong(this.#peer, this.owners(key))
+  }
+
+  /**
+   * True if the key's owners are all servers that are at hand and check a put's condition. Otherwise
+   * only a read knows what to make of fallbacks, hints and tabs.
+   */
+  takesConditionalPut(key: Uint8Array): boolean {
+    const peer = this.#peer
+    const isFit = (owner: PeerId): boolean =>
+      peer.isDurable(owner) &&
+      (owner === peer.self || (peer.isReachable(owner) && readsPages(peer.wireVersions, owner)))
+    const isSteady = !peer.isMoving && !peer.isClosed() && !this.hasHint(key)
+    const owners = ownersOf(peer, key)
+    return isSteady && owners.length > 0 && owners.every(isFit)
   }
 
   /**

@@ -78,7 +78,7 @@ export class RequestTimes implements Traffic {
     const request = this.#open.take(message.id)
     if (request === undefined) return
     // A reply of `not-owner` counts as no error. It is the normal reply of a fallback, and only
-    // makes a writer ask the next peer.
+    // makes a writer ask the next peer. After `outdated`, the writer reads first.
     let statuses = [message.status] as readonly PutStatus[]
     if (message.type === 'replicated') statuses = statusesIn(message)
     if (message.type === 'put-result') statuses = answersIn(message).map(({ status }) => status)
@@ -86,7 +86,9 @@ export class RequestTimes implements Traffic {
       this.#observe(
         request.operation,
         request.atMs,
-        status === 'ok' || status === 'not-owner' ? undefined : PUT_ERRORS[status][0]
+        status === 'ok' || status === 'not-owner' || status === 'outdated'
+          ? undefined
+          : PUT_ERRORS[status][0]
       )
   }
 

@@ -164,6 +164,7 @@ export const PUT_ERRORS: {
 } = {
   quorum: ['ERR_WRITE_QUORUM', ''],
   expired: ['ERR_WRITE_QUORUM', ''],
+  outdated: ['ERR_CONFLICT', 'The key has a write that this one has not seen. Read it again.'],
   overloaded: ['ERR_OVERLOADED', tooBusy],
   declined: ['ERR_OVERLOADED', tooBusy],
   forbidden: [

@@ -14,6 +14,9 @@
  * 3. Run a round.
  * 4. While concurrent writes leave siblings, run further rounds to merge them.
  *
+ * A collection's put of a new entry skips step 2 if it can. It is sent on the condition that the key
+ * is absent, and the owners that acknowledge it stand in for those that a read would have asked.
+ *
  * Step 2 may wait for the owners, and Ada may close her page during that wait. Two things keep her
  * edit from being lost:
  *
@@ -37,6 +40,7 @@ import { withoutDots } from '../../../dynamo/core/versions/causal-context.ts'
 import { compareDots } from '../../../dynamo/core/versions/dot.ts'
 import { keptExpiryMs } from '../../../dynamo/core/versions/overdue.ts'
 import {
+  emptyRecord,
   maximalSiblings,
   nothingSeen,
   type Seen,
@@ -46,6 +50,7 @@ import {
 import { rewriteMarkers, type YieldsTo } from '../../../dynamo/core/versions/rewrites.ts'
 import { shortened } from '../../../dynamo/core/versions/put-beginning.ts'
 import type { ExpiryIntent } from '../../../dynamo/core/versions/put-expiry.ts'
+import type { PutOutcome } from '../../../dynamo/protocol/machine/effect.ts'
 import type { PutResult, SiblingInfo } from '../../api/requests.ts'
 import { mustBeMet, type CheckedRequestOptions } from '../../engine/input/options.ts'
 import { pause } from '../../support/pause.ts'
@@ -69,6 +74,7 @@ import {
   siblingsOf,
   writeResult
 } from './sealed-results.ts'
+import { NewEntries } from './new-entries.ts'
 import type { KeyLock } from './key-locks.ts'
 import { isRepetition, type WriteDependencies, type Writes } from './write.ts'
 
@@ -175,6 +181,7 @@ export class Updates {
   readonly #basis: EditBasis
   readonly #outbox: Outbox
   readonly #writes: Writes
+  readonly #newEntries: NewEntries
   /**
    * The writes that have failed with an unknown outcome, so that the owners may have stored them. A
    * retry must send the same bytes. The outbox cannot supply those for a write that was sent
@@ -188,6 +195,7 @@ export class Updates {
     this.#basis = basis
     this.#outbox = outbox
     this.#writes = writes
+    this.#newEntries = new NewEntries(run, outbox)
   }
 
   /**
@@ -202,9 +210,59 @@ export class Updates {
   ): Promise<PutResult> {
     const retried = this.#retryInOutbox(key, request, lock)
     if (retried !== undefined) return retried
-    // A collection's `put` runs as an update with this policy. Its value does not depend on the
-    // read, so it can be stored as a draft meanwhile.
-    const isPut = update.waitPolicy === 'if-known'
+    return isPutCall(update) && this.#newEntries.isLikely(key, request)
+      ? this.#putAsNew(key, update, request, lock)
+      : this.#readAndWrite(key, update, request, lock)
+  }
+
+  /** Sends the draft of a put as a conditional put. Only if the key turns out to exist is it read. */
+  async #putAsNew(
+    key: Uint8Array,
+    update: UpdateCall,
+    request: CheckedRequestOptions,
+    lock: KeyLock
+  ): Promise<PutResult> {
+    this.#run.tickets?.mustGrant('read', key)
+    const plan = this.#plan({ record: emptyRecord }, [], request)
+    const write = await update.decide({ siblings: [], plan, isDraft: true })
+    const { value, requestId: firstId, expiresAtMs } = write
+    const seen = this.#seenBy(write, request)
+    let written: PutOutcome
+    try {
+      const origin = { firstId, isConditional: true }
+      written = await this.#writes.put(key, seen, value, { ...request, expiresAtMs }, origin)
+    } catch (error) {
+      if (!isStoreError(error) || error.code !== 'ERR_CONFLICT') throw error
+      if (error.outcome === 'none') return this.#readAndWrite(key, update, request, lock)
+      // A silent coordinator may have stored the draft before another one refused it.
+      const shownDraft = { requests: () => [storedRequest(firstId, value)], drop: () => undefined }
+      return this.#readAndWrite(key, { ...update, shownDraft }, request, lock).catch(
+        (later: unknown) => Promise.reject(asIndeterminate(later))
+      )
+    }
+    const result = writeResult(this.#run, key, seen, written)
+    if (written.isAlone && written.wallTime > 0) return result
+    // The coordinator may have been the one owner that lacks the entry, which the put must replace.
+    try {
+      const reading = await this.#reads.readForEdit(key, request)
+      const requests = maximalSiblings(reading.record).map(sibling => sibling.request)
+      if (requests.length < 2 || !requests.includes(written.request)) return result
+      return await this.#runRound(key, reading, update, request, lock)
+    } catch (error) {
+      // The put was acknowledged. The next reader merges the siblings.
+      if (isStoreError(error)) return result
+      throw error
+    }
+  }
+
+  async #readAndWrite(
+    key: Uint8Array,
+    update: UpdateCall,
+    request: CheckedRequestOptions,
+    lock: KeyLock
+  ): Promise<PutResult> {
+    // The value of a put does not depend on the read, so it can be stored as a draft meanwhile.
+    const isPut = isPutCall(update)
     // An edit that is on the screen already must not wait for the read to learn of a missing grant.
     const isOnScreen = ['if-known', 'drafted'].includes(update.waitPolicy)
     if (isOnScreen) this.#run.tickets?.mustGrant('write', key)
@@ -231,6 +289,7 @@ export class Updates {
     let written: PutResult
     try {
       const reading = await read
+      if (isPut) this.#newEntries.found(key, reading.record.siblings.length > 0)
       const repeated = this.#retryInRecord(key, reading, request, lock)
       if (repeated !== undefined) return await repeated
       // The draft may yet be sent: the next leading tab finds it, and a backup has it. So the write
@@ -347,7 +406,7 @@ export class Updates {
   }
 
   #plan(
-    { record }: Reading,
+    { record }: Pick<Reading, 'record'>,
     siblings: readonly SiblingInfo[],
     { requestId, expiresAtMs, rendered, eventTag }: CheckedRequestOptions
   ): WritePlan {
@@ -652,6 +711,17 @@ function withShownEdit(
   const expiresAt = keptExpiryMs(siblings) || undefined
   const shownBase = shown.base.map(value => ({ value, expiresAt }))
   return { ...write, seen, base: [...write.base, ...shownBase] }
+}
+
+/** A collection's `put` runs as an update with this wait policy. */
+function isPutCall({ waitPolicy }: UpdateCall): boolean {
+  return waitPolicy === 'if-known'
+}
+
+function asIndeterminate(error: unknown): unknown {
+  if (!isStoreError(error) || error.outcome !== 'none') return error
+  const message = 'The put has failed, but an earlier attempt of it may be stored: see the cause.'
+  return new StoreError(error.code, message, { outcome: 'indeterminate', cause: error })
 }
 
 function attemptKey(key: Uint8Array, id: RequestId): string {

@@ -53,6 +53,8 @@ export interface PutOrigin extends WriteOrigin, Provenance {
    * as the same write.
    */
   readonly isUpdate?: boolean
+  /** Only for a direct write. It then fails with `ERR_CONFLICT` unless it has seen all writes. */
+  readonly isConditional?: boolean
   /** The request id to use, in place of a new one, if the call's options have no `requestId`. */
   readonly firstId?: RequestId
   /** Called if the write has entered the outbox, so that the next write of its key can begin. */
@@ -148,7 +150,7 @@ export class Writes {
       return { key, seen, value, request, isUpdate, expiresAtMs, base, isStep, eventTag }
     }
     if (!this.#outbox.takes(key, options))
-      return this.#writeDirectly(key, value?.length ?? 0, makeWrite, options)
+      return this.#writeDirectly(key, value?.length ?? 0, makeWrite, options, origin)
     if (signal?.aborted === true) throw aborted(undefined, signal)
     const outcome = this.#outbox.put(makeWrite(), options, origin)
     origin.entered?.()
@@ -295,7 +297,8 @@ export class Writes {
     key: Uint8Array,
     valueBytes: number,
     makeWrite: () => Write,
-    options: CheckedRequestOptions
+    options: CheckedRequestOptions,
+    { isConditional = false }: PutOrigin
   ): Promise<PutOutcome> {
     const { calls, protocol, metrics, connectivity } = this.#run
     const { timeoutMs, sloppy, signal } = options
@@ -331,6 +334,7 @@ export class Writes {
           expiresAtMs,
           madeAtMs: 0,
           series: none,
+          isConditional,
           author: options.author && utf8(JSON.stringify(options.author)),
           capture: options.capture ?? this.#outbox.events.captureOf(entry)
         },

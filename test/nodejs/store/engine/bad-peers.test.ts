@@ -237,7 +237,7 @@ const afterAdmission: readonly BadPeer[] = [
   [
     'an answer that nobody asked for',
     undefined,
-    () => messageFrame({ type: 'replicated', more: [], id: 77, status: 'ok' })
+    () => messageFrame({ type: 'replicated', alone: [], more: [], id: 77, status: 'ok' })
   ],
   [
     'credit for bytes that it was not sent',
@@ -326,6 +326,7 @@ async function replicate(
     guest.say(
       messageFrame({
         type: 'replicate',
+        isConditional: false,
         more: [],
         id,
         key: encodeUtf8('copied'),

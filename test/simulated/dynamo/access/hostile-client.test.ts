@@ -57,6 +57,7 @@ function put(key: string, context = emptyContext, value = bytes('evil')): Messag
   }
   return {
     type: 'forward-put',
+    isConditional: false,
     more: [],
     id,
     key: bytes(key),

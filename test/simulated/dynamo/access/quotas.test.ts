@@ -34,6 +34,7 @@ function put(id: number, key: Uint8Array, bytes = 1): Message {
   }
   return {
     type: 'forward-put',
+    isConditional: false,
     more: [],
     patienceMs: 0,
     isHedge: false,

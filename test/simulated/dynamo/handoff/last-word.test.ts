@@ -81,6 +81,7 @@ describe('a peer that has left', () => {
     const out = new Writer()
     writeMessage(out, {
       type: 'replicate',
+      isConditional: false,
       more: [],
       isOwn: false,
       timeoutMs: 0,

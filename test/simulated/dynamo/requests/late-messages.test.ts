@@ -25,7 +25,17 @@ test.each(['replicate', 'handoff'] as const)(
     if (record === undefined) return
     const message: Message =
       type === 'replicate'
-        ? { type, id: 1, key, record, hintFor: [], isOwn: false, timeoutMs: 0, more: [] }
+        ? {
+            type,
+            id: 1,
+            key,
+            record,
+            hintFor: [],
+            isOwn: false,
+            timeoutMs: 0,
+            more: [],
+            isConditional: false
+          }
         : { type, id: 1, entries: [{ key, record }], source: undefined }
     send(cluster, owner, ben, message)
     await cluster.run(1000)

@@ -155,6 +155,7 @@ describe('one bad key stops no other', () => {
     const page: MessageOf<'forward-put'> = {
       ...(first as ReturnType<typeof put>),
       type: 'forward-put',
+      isConditional: false,
       id: 1,
       w: 1,
       sloppy: true,

@@ -83,6 +83,7 @@ const member: MemberRecord = {
 const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly type: Type }> } = {
   'forward-put': {
     type: 'forward-put',
+    isConditional: true,
     patienceMs: 0,
     isHedge: false,
     timeToExceed: 0,
@@ -106,6 +107,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   },
   'put-result': {
     type: 'put-result',
+    isAlone: true,
     id: 300,
     status: 'ok',
     dot,
@@ -120,6 +122,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     more: [
       {
         status: 'rejected',
+        isAlone: true,
         dot,
         siblings: 1,
         stamp: 6,
@@ -131,6 +134,7 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
   },
   replicate: {
     type: 'replicate',
+    isConditional: true,
     id: 2,
     key,
     record,
@@ -139,7 +143,13 @@ const samples: { readonly [Type in Message['type']]: Extract<Message, { readonly
     timeoutMs: 0,
     more: [{ key, record }]
   },
-  replicated: { type: 'replicated', id: 2, status: 'overloaded', more: ['ok', 'full'] },
+  replicated: {
+    type: 'replicated',
+    alone: [0, 2],
+    id: 2,
+    status: 'overloaded',
+    more: ['ok', 'full']
+  },
   fetch: {
     type: 'fetch',
     id: 3,

@@ -64,6 +64,7 @@ export class ChangedPage {
     const [server, id] = [scene.pick(servers), 1_000_000 + this.#requests++]
     const put = (key: Uint8Array): MessageOf<'forward-put'> => ({
       type: 'forward-put',
+      isConditional: false,
       more: [],
       patienceMs: 0,
       isHedge: false,
