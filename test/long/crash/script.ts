@@ -53,7 +53,9 @@ export class Script {
         watch.becameDurable?.(peer, batch)
       },
       sent: (_from, _to, message) => {
-        if (message.type === 'replicate') this.#checks.sawRecord(message.key, message.record)
+        if (message.type === 'replicate')
+          for (const { key, record } of [message, ...message.more])
+            this.#checks.sawRecord(key, record)
       },
       reported: (_peer, event) => {
         if (event.type === 'key-changed') this.#checks.sawRecord(event.key, event.record)

@@ -10,6 +10,7 @@ import type { PeerId } from '../../../src/dynamo/core/identifiers.ts'
 import { mergeRecords } from '../../../src/dynamo/core/versions/record.ts'
 import { guardedCluster, idOf, type GuardedCluster } from '../authority.ts'
 import { openNote, storedText, type OpenNote } from './open-doc.ts'
+import { singlesOf } from '../../setup/dynamo/singles.ts'
 
 const log = 'note:@yjs/'
 const steps = 150
@@ -309,8 +310,9 @@ class TextRun {
       sent: (from, _to, message) => {
         isSent ||=
           from === (by ?? from) &&
-          message.type === 'forward-put' &&
-          /@yjs[1-9]/.test(new TextDecoder().decode(message.key))
+          singlesOf(message).some(
+            put => put.type === 'forward-put' && /@yjs[1-9]/.test(new TextDecoder().decode(put.key))
+          )
       }
     }
     return () => isSent

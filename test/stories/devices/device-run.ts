@@ -30,6 +30,7 @@ import { tabActions } from './tab-faults.ts'
 import { User } from './user.ts'
 import { ValueChecks } from './value-checks.ts'
 import type { StoryFaultKind } from '../fault-kinds.ts'
+import { singlesOf } from '../../setup/dynamo/singles.ts'
 
 const lookEveryMs = 1000
 /** Users who cannot make all their edits in this time, because their devices are away, give up. */
@@ -75,6 +76,9 @@ class DeviceRun {
     const scene = this.#scene
     try {
       for (let server = 0; server < this.#profile.servers; server++) this.#cluster.add()
+      // A quarter of the runs are in the middle of a rolling upgrade.
+      if (prng(`releases ${this.#options.seed}`).below(4) === 0)
+        this.#cluster.olderPeers.add(this.#cluster.peers[0] as PeerId)
       await this.#cluster.comeUp()
       this.#options.prepare?.(this.#cluster)
       await this.#reading?.fill()
@@ -209,9 +213,11 @@ class DeviceRun {
       // delete offers early.
       sent: (from, to, message) => {
         cluster.peer(from).clock.wake()
-        if (message.type === 'put-result' && message.status === 'full')
-          this.#scene.toldFullAtMs.set(to, cluster.time.nowMs)
-        this.#errands.sent(from, message)
+        for (const single of singlesOf(message)) {
+          if (single.type === 'put-result' && single.status === 'full')
+            this.#scene.toldFullAtMs.set(to, cluster.time.nowMs)
+          this.#errands.sent(from, single)
+        }
         this.#reading?.sent(from, to, message)
       },
       reported: (_peer, { type }) => {

@@ -315,9 +315,11 @@ export class EntryWrite<Value> {
     return this.#applied
   }
 
-  #draftValue({ siblings, copy }: UpdateRound): Uint8Array | undefined {
+  #draftValue({ siblings, copy, isGuess }: UpdateRound): Uint8Array | undefined {
     const { edits, edit, request, shown, sibling, isPast } = this.#dependencies
     if (this.#applied !== undefined) return this.#mergeWithUnseen(this.#applied, siblings)
+    // No later edit may build on a guess, which is dropped if the entry exists.
+    if (isGuess) return this.#runChange(siblings)
     const hasCopy = copy !== undefined || hasValue(siblings)
     const onCopy = this.#rounds === 0 && hasCopy ? this.#putOnCopy(siblings) : undefined
     if (onCopy !== undefined) return onCopy.own.value

@@ -117,6 +117,8 @@ export interface UpdateRound {
    * before the real round.
    */
   readonly isDraft?: boolean
+  /** True for a draft that takes the key to be absent, and is written only if that is so. */
+  readonly isGuess?: true
   /**
    * If set, the round is an *offer*, whose answer is ignored: the owners have not answered yet, and
    * the calling tab keeps the round in case its page ends (`tabs/carried-updates.ts`).
@@ -224,7 +226,7 @@ export class Updates {
   ): Promise<PutResult> {
     this.#run.tickets?.mustGrant('read', key)
     const plan = this.#plan({ record: emptyRecord }, [], request)
-    const write = await update.decide({ siblings: [], plan, isDraft: true })
+    const write = await update.decide({ siblings: [], plan, isDraft: true, isGuess: true })
     const { value, requestId: firstId, expiresAtMs } = write
     const seen = this.#seenBy(write, request)
     let written: PutOutcome

@@ -21,6 +21,7 @@ import { Rights } from './teams/rights.ts'
 import { teamErrands } from './teams/steps.ts'
 import { Traffic } from './teams/traffic.ts'
 import { errands, runErrand } from './work.ts'
+import { singlesOf } from '../../../setup/dynamo/singles.ts'
 
 const steps = 24
 const users = ['ann', 'bob'] as const
@@ -69,8 +70,10 @@ async function play(world: World): Promise<void> {
       }
     },
     sent: (from, to, message) => {
-      if (scene.hasTeams) traffic.sent(from, to, message)
-      if (scene.hasRules) referee.sent(from, to, message)
+      for (const single of singlesOf(message)) {
+        if (scene.hasTeams) traffic.sent(from, to, single)
+        if (scene.hasRules) referee.sent(from, to, single)
+      }
     }
   }
   addBackgroundWork(world)

@@ -276,7 +276,8 @@ describe('a client', () => {
       },
       sent: (from, _to, message) => {
         if (from !== device || message.type !== 'forward-put') return
-        sent.push(new TextDecoder().decode(message.value))
+        for (const { value } of [message, ...message.more])
+          sent.push(new TextDecoder().decode(value))
         if (losesReplies) loseReplies(scene)
       }
     }

@@ -1,6 +1,7 @@
 /** A collection's put of a new entry needs no read, and still replaces an entry that exists. */
 import { expect, test } from 'vitest'
 import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
+import { prng } from '../../../../src/dynamo/core/prng.ts'
 import type { Message } from '../../../../src/dynamo/protocol/wire/messages.ts'
 import { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
@@ -81,6 +82,26 @@ test('counts once if a silent coordinator has stored it, and the next refuses it
   await cluster.settle()
   expect(await stored('n')).toBe(5)
 })
+
+test.each([1, 2, 3, 4])(
+  'shows the last put of each entry, whichever owners have missed some (seed %i)',
+  async seed => {
+    const { cluster, writer, other, owners } = await ring()
+    const random = prng(`new entries ${seed}`)
+    const callers = [writer, other, ...owners]
+    const listOf = (peer: Peer, list: number) => counts(peer).in(`${list}`)
+    for (let step = 1; step <= 60; step++) {
+      const stale = owners[random.below(4)]
+      cluster.withholds = ({ to, message }, from) =>
+        message.type === 'handoff' || (message.type === 'replicate' && to === stale && from !== to)
+      const [list, id] = [random.below(12), `${random.below(2)}`]
+      const caller = callers[random.below(callers.length)] as PeerId
+      await cluster.ask(caller, peer => listOf(peer, list).put(id, step))
+      const { value } = await cluster.ask(owners[0], peer => listOf(peer, list).get(id, { r: 3 }))
+      expect(value).toBe(step)
+    }
+  }
+)
 
 test('reads first while an owner is of the release before, or away', async () => {
   const { cluster, owners, requestsOf } = await ring()

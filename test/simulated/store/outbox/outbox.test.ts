@@ -32,6 +32,7 @@ import {
 import { long } from '../../../setup/sample.ts'
 import { guardedCluster, own } from '../../authority.ts'
 import { backupOf, deliver, edit, kinds, loseReplies, texts, type Scene } from '../device-scenes.ts'
+import { singlesOf } from '../../../setup/dynamo/singles.ts'
 
 const counts = (peer: Peer) => peer.collection('u', { of: counter() })
 const tasks = (peer: Peer) => peer.collection('u', { of: record({ title: text(), done: flag() }) })
@@ -59,7 +60,10 @@ function forwards({
   const sent: Extract<Message, { type: 'forward-put' }>[] = []
   cluster.observer = {
     sent: (from, _to, message) =>
-      void (from === device && message.type === 'forward-put' && sent.push(message))
+      void (
+        from === device &&
+        sent.push(...singlesOf(message).filter(each => each.type === 'forward-put'))
+      )
   }
   return sent
 }
