@@ -70,7 +70,7 @@ export interface Writer {
    * A stamp names its writer by a short tag, and a *byline* gives the peer id for a tag
    * (`bylines.ts`). These are the bylines for the stamps that this edit has made.
    */
-  readonly bylines?: ReadonlySet<string>
+  readonly bylines?: readonly string[]
   /** The name of the request, if the caller has given an id. */
   readonly request: string | undefined
   /**
@@ -190,12 +190,13 @@ export class Actors {
     const actorsMax = this.#peer.hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax
     const number = ++this.#edits
     const { peerId } = this.#peer
-    const bylines = new Set<string>()
+    const bylines: string[] = []
     const stamp: Writer['stamp'] = (value, version, isNewEntry) => {
       const stamped =
         (isNewEntry ? this.#runs.stampFirst(number, version, value) : undefined) ??
         this.#runs.stamp(tagOfPeer(peerId), number, version, value)
-      bylines.add(bylineOf(peerId, tagOf(stamped)))
+      const tag = tagOf(stamped)
+      if (!bylines.some(byline => byline.startsWith(tag))) bylines.push(bylineOf(peerId, tag))
       return stamped
     }
     return {
@@ -271,7 +272,7 @@ export function originOf(actor: string): Origin | undefined {
 export function startTimesOf(device: string, seen: ReadonlyMap<string, number>): readonly number[] {
   const retiredMs = seen.get(device) ?? 0
   return [...seen.keys()]
-    .flatMap(actor => (actor.startsWith(device) ? (originOf(actor)?.beganMs ?? []) : []))
+    .map(actor => (actor.startsWith(device) ? (originOf(actor)?.beganMs ?? 0) : 0))
     .filter(beganMs => beganMs > retiredMs)
     .sort((a, b) => b - a)
 }

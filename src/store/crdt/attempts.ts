@@ -251,16 +251,19 @@ function additionsOf(
   actor: string,
   before: DotNode,
   after: DotNode,
-  path: readonly string[]
+  path: readonly string[],
+  additions: StoredAddition[] = []
 ): readonly StoredAddition[] {
   const countIn = ({ values }: DotNode): number =>
     Number(values.find(value => value[ACTOR] === actor)?.[JSON_TEXT] ?? 0)
-  return [...after.children].flatMap(([name, child]): readonly StoredAddition[] => {
+  after.children.forEach((child, name) => {
     const old = childOf(before, name)
-    if (child === old) return []
-    if (name !== COUNTER_NODE) return additionsOf(actor, old, child, [...path, name])
-    return countIn(child) === countIn(old) ? [] : [[countIn(child) - countIn(old), ...path]]
+    if (child === old) return
+    if (name !== COUNTER_NODE) additionsOf(actor, old, child, [...path, name], additions)
+    else if (countIn(child) !== countIn(old))
+      additions.push([countIn(child) - countIn(old), ...path])
   })
+  return additions
 }
 
 function additionsInAnnotation(annotation: Dotted): readonly AttemptAddition[] {

@@ -58,9 +58,11 @@ const stampOfCreation = /^\*([\w-]{4})\1([\w-])(\{\d+\})?$/
 
 const base64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 
+/** The lowest 6 bits of a number, as a character. */
+export const digitOf = (number: number): string => base64.charAt(number & 63)
+
 /** The lowest 12 bits of a number, as two characters. */
-export const twoDigitsOf = (number: number): string =>
-  base64.charAt((number >> 6) & 63) + base64.charAt(number & 63)
+export const twoDigitsOf = (number: number): string => digitOf(number >> 6) + digitOf(number)
 
 /**
  * The tag of the values that an entry is created with, like `k9TT`. `digits` are the two characters

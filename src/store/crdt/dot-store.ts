@@ -83,22 +83,24 @@ export function withChildren(
   changed: readonly (readonly [string, DotNode])[]
 ): DotNode {
   const children = new Map<string, DotNode>()
+  let last = ''
   // The constructor would copy the map through an iterator, which is several times slower.
-  node.children.forEach((child, name) => children.set(name, child))
-  // Children are kept sorted by name, but `set` appends a new name at the end. Sorting is costly,
-  // so it is skipped if no name is new.
+  node.children.forEach((child, name) => children.set((last = name), child))
+  // Children are kept sorted by name, and `set` appends a new name at the end. Sorting is costly,
+  // so it is skipped if each new name belongs there.
   let isInOrder = true
   for (const [name, child] of changed) {
     if (isEmpty(child)) children.delete(name)
     else {
-      isInOrder &&= children.size === 0 || children.has(name)
+      if (name > last) last = name
+      else isInOrder &&= children.has(name)
       children.set(name, child)
     }
   }
-  return {
-    values: node.values,
-    children: isInOrder ? children : new Map([...children].sort(([a], [b]) => compare(a, b)))
-  }
+  if (isInOrder) return { values: node.values, children }
+  const inOrder = new Map<string, DotNode>()
+  for (const name of [...children.keys()].sort()) inOrder.set(name, children.get(name) as DotNode)
+  return { values: node.values, children: inOrder }
 }
 
 /** The value that wins in a register. */
@@ -120,14 +122,16 @@ export function withEachChild(
   node: DotNode,
   change: (child: DotNode, name: string) => DotNode
 ): DotNode {
-  const changed = [...node.children].map(([name, child]) => [name, change(child, name)] as const)
-  return changed.every(([name, child]) => child === node.children.get(name))
-    ? node
-    : withChildren(node, changed)
+  const changed: [string, DotNode][] = []
+  node.children.forEach((child, name) => {
+    const next = change(child, name)
+    if (next !== child) changed.push([name, next])
+  })
+  return changed.length === 0 ? node : withChildren(node, changed)
 }
 
 export function leafOf(...values: readonly Dotted[]): DotNode {
-  return { ...emptyNode, values }
+  return { values, children: emptyNode.children }
 }
 
 /** The actors that have a value in the node, or below it. */
@@ -190,7 +194,7 @@ export function storedTree(root: DotNode): PlainNode {
 
 export function plainOf({ values, children }: DotNode): PlainNode {
   const plain: PlainNode = [sorted(values), []]
-  for (const [name, child] of children) plain[1].push([name, plainOf(child)])
+  children.forEach((child, name) => plain[1].push([name, plainOf(child)]))
   return plain
 }
 

@@ -55,6 +55,7 @@ export function edited<Value>(
     peerId: writer.peerId,
     isNew: stored === undefined,
     keepsReplaced: writer.keepsReplaced,
+    field: undefined,
     stamp: stamp && (written => stamp(written, before.version, stored === undefined)),
     registerActor: '',
     upgraders
@@ -70,7 +71,7 @@ export function edited<Value>(
   if (type.needsDots) writer.expectTrace(traceOf(dot.actor, before.root, root))
   const seen = type.needsDots ? new Map(before.seen).set(dot.actor, dot.counter) : before.seen
   const after = withCarried({ version: before.version, seen, root }, edit)
-  return withWriters(withAttempt(before, after, dot, writer), [...(writer.bylines ?? [])])
+  return withWriters(withAttempt(before, after, dot, writer), writer.bylines ?? [])
 }
 
 /**

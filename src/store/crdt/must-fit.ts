@@ -8,12 +8,12 @@ export function mustFit(
   expected: string,
   value: unknown,
   { field }: Edit,
-  got: string = kindOf(value)
+  got?: string
 ): void {
   if (fits) return
   const what = field === undefined ? 'The value' : `The field ${field}`
   throw new StoreError(
     'ERR_VALUE_TYPE',
-    `${what} does not fit its data type: expected ${expected}, got ${got}.`
+    `${what} does not fit its data type: expected ${expected}, got ${got ?? kindOf(value)}.`
   )
 }

@@ -26,7 +26,6 @@
  * Unstamped values are those of an upgrade, of `lastWriteWins`, and of releases before 0.11.0. Among
  * themselves the latest wins.
  */
-import { toBase64Url } from '../../dynamo/core/bytes/bytes.ts'
 import { crc32 } from '../../dynamo/core/bytes/crc32.ts'
 import { RecentMap } from '../../dynamo/core/containers/recent-map.ts'
 import { editedEntriesMax } from '../../dynamo/core/limits.ts'
@@ -34,7 +33,7 @@ import type { Random } from '../../dynamo/ports/random.ts'
 import type { Dotted, NewValue } from '../api/data-types.ts'
 import { utf8 } from '../support/text.ts'
 import { tagLength } from './bylines.ts'
-import { creationTag, twoDigitsOf } from './compact-stamps.ts'
+import { creationTag, digitOf, twoDigitsOf } from './compact-stamps.ts'
 import { ACTOR, byTime, COUNTER, JSON_TEXT, TIME } from './dot-store.ts'
 
 /** The values that a stamped value has replaced. */
@@ -132,7 +131,7 @@ export const hasSeenResult = (values: readonly Dotted[], result: Dotted): boolea
 
 /** Five characters take the upper 30 of 32 bits. */
 const runName = (id: number): string =>
-  toBase64Url(Uint8Array.of(id >> 24, id >> 16, id >> 8, id)).slice(0, runLength)
+  twoDigitsOf(id >> 20) + twoDigitsOf(id >> 8) + digitOf(id >> 2)
 
 /** The past of a new value that replaces these: the values themselves, and all that they have replaced. */
 function historyOf(values: readonly Dotted[]): Past {

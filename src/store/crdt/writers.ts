@@ -48,9 +48,9 @@ export function withWriters(store: DotStore, bylines: readonly string[]): DotSto
     bylines.every(byline => listed.includes(byline)) &&
     listed.every(byline => tags.has(tagIn(byline)))
   if (isRight) return store
-  const text = [...new Set([...bylinesOf(store), ...bylines])]
-    .filter(byline => tags.has(tagIn(byline)))
+  const text = [...bylinesOf(store), ...bylines]
     .sort()
+    .filter((byline, at, all) => byline !== all[at + 1] && tags.has(tagIn(byline)))
     .join(' ')
   if (values.length < 2 && text === (values[0]?.[0] ?? '')) return store
   // The list is stored in the tuple's actor field, so that a merge of different lists keeps all.
@@ -87,9 +87,9 @@ export function hasWellFormedWriters(store: DotStore, before?: DotStore): boolea
 }
 
 function tagsIn(node: DotNode, tags: Set<string>): ReadonlySet<string> {
-  for (const [name, child] of node.children) {
+  node.children.forEach((child, name) => {
     if (name !== REGISTER_NODE) tagsIn(child, tags)
     else for (const value of child.values) if (isStamped(value)) tags.add(tagOf(value))
-  }
+  })
   return tags
 }

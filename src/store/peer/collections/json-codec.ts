@@ -46,7 +46,7 @@ export function jsonCopy<Value>(value: Value): Value {
 /** Each edit makes a copy. For a small value, this is quicker than a trip through JSON text. */
 function copyOf(value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return value === 0 ? 0 : value
-  if (Array.isArray(value)) return Array.from(value, copyOf)
+  if (Array.isArray(value)) return [...value].map(copyOf)
   const copy: Record<string, unknown> = { ...value }
   for (const name of Object.keys(copy)) {
     if (copy[name] === undefined) Reflect.deleteProperty(copy, name)
