@@ -171,7 +171,7 @@ async function mustKnowExpiry(
   if (expiresAt !== undefined) return
   // A failed read is ignored here. The write that follows decides whether the request fails.
   const read = await withReadPermit(() => peer.get(key, { timeoutMs }).catch(() => undefined))
-  mustNameExpiry(undefined, read?.siblings ?? [], 0)
+  mustNameExpiry(undefined, read?.siblings ?? [], { nowMs: 0 })
   if (!read?.values.length) mustNameExpiryOfUndo(undefined, expiryWhenRead)
 }
 

@@ -25,14 +25,16 @@ export function asEntryPut<Options extends { readonly expiresAt?: number | undef
  * would be safe. If the put lifted the expiry, an edit of a guest's door code would make that code
  * permanent. If it kept the expiry, a reservation that has just been confirmed would still be
  * deleted.
+ *
+ * `clock` is read only if there is an expiry, because that is slow in a page.
  */
 export function mustNameExpiry(
   named: number | undefined,
   replaced: Parameters<typeof keptExpiryMs>[0],
-  nowMs: number
+  clock: { readonly nowMs: number }
 ): void {
   const expiresAt = keptExpiryMs(replaced)
-  if (named !== undefined || expiresAt === 0 || expiresAt <= nowMs) return
+  if (named !== undefined || expiresAt === 0 || expiresAt <= clock.nowMs) return
   throw expiryNotNamed(expiresAt)
 }
 

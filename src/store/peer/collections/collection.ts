@@ -261,7 +261,7 @@ export class Collections {
         const format = formats(id, options?.expiresAt)
         format.notePut?.(value)
         const valueAfter = (siblings: readonly SiblingInfo[]): Value => {
-          mustNameExpiry(options?.expiresAt, siblings, editor.nowMs)
+          mustNameExpiry(options?.expiresAt, siblings, editor)
           mustNameExpiryOfUndo(options?.expiresAt, format.expiryOfUndone?.(siblings, copy))
           return copy
         }
@@ -404,7 +404,7 @@ export class Collections {
         const entryFormat = formats(id, options?.expiresAt)
         const { sealed } = entryFormat
         const replaced = editor.siblingsCovered(key, context)
-        editor.preparing(key, () => mustNameExpiry(options?.expiresAt, replaced, editor.nowMs))
+        editor.preparing(key, () => mustNameExpiry(options?.expiresAt, replaced, editor))
         const bytes = editor.preparing(key, () =>
           encode(value, () => entryFormat.read(replaced).value)
         )

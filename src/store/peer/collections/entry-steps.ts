@@ -128,15 +128,14 @@ abstract class Put extends EntryStep implements Step {
   /** Throws if the put replaces an expiring value, and names no `expiresAt`. */
   valueAfter(siblings: Siblings, round?: UpdateRound): Uint8Array {
     const { expiresAtMs, batch } = this.call
-    const { nowMs } = batch.editor
     // The step may run on the device's outdated copy, or on no value because an earlier step has
     // deleted it. What the write replaces is then still `round.siblings`, so their expiry counts.
     const isIndirect = siblings === round?.copy || !hasValue(siblings)
     const replaced = round !== undefined && isIndirect ? round.siblings : siblings
     // If an earlier step has run on the copy, its result lacks an expiry that Ben has added since.
     const unseen = round?.copy === undefined ? [] : unseenIn(round.siblings, round.copy)
-    mustNameExpiry(expiresAtMs, [...this.#covered, ...replaced], nowMs)
-    mustNameExpiry(expiresAtMs, unseen, nowMs)
+    mustNameExpiry(expiresAtMs, [...this.#covered, ...replaced], batch.editor)
+    mustNameExpiry(expiresAtMs, unseen, batch.editor)
     return this.bytesOver(siblings, round)
   }
 
@@ -193,7 +192,7 @@ export class Update extends EntryStep implements Step {
     const value = changedValue(format, this.#change, siblings)
     if (value === undefined) return 'unchanged'
     // An update that follows a delete in its batch finds no expiry to keep.
-    if (!hasValue(siblings)) mustNameExpiry(expiresAtMs, round?.siblings ?? [], batch.editor.nowMs)
+    if (!hasValue(siblings)) mustNameExpiry(expiresAtMs, round?.siblings ?? [], batch.editor)
     const writer = this.beginEdit(value, false, siblings, round)
     const bytes = format.write(siblings, value, writer, round?.isKept)
     // An update that leaves the owners' value as it is writes nothing. Such a write would bring
