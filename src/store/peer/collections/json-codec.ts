@@ -30,7 +30,7 @@ export function json<Value = Json>(..._json: OnlyJson<Value>): Codec<Value> {
  * @example const text = jsonText({ title: 'Milk' })
  */
 export function jsonText(value: unknown): string {
-  return checked(value, false, JSON.stringify)
+  return checked(value, false) as string
 }
 
 /**
@@ -40,29 +40,14 @@ export function jsonText(value: unknown): string {
  * @example const copy = jsonCopy({ title: 'Milk' })
  */
 export function jsonCopy<Value>(value: Value): Value {
-  return checked(value, true, copyOf) as Value
+  return checked(value, true) as Value
 }
 
-/** Each edit makes a copy. For a small value, this is quicker than a trip through JSON text. */
-function copyOf(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value === 0 ? 0 : value
-  if (Array.isArray(value)) return [...value].map(copyOf)
-  const copy: Record<string, unknown> = { ...value }
-  for (const name of Object.keys(copy)) {
-    if (copy[name] === undefined) Reflect.deleteProperty(copy, name)
-    else copy[name] = copyOf(copy[name])
-  }
-  return copy
-}
-
-function checked<Result>(
-  value: unknown,
-  takesMinusZero: boolean,
-  convert: (value: unknown) => Result
-): Result {
+/** `isCopy` asks for a copy of the value. Without it, the result is the value's text. */
+function checked(value: unknown, isCopy: boolean): unknown {
   try {
-    check(value, { ancestors: [], names: [], takesMinusZero })
-    return convert(value)
+    const result = check(value, { ancestors: [], names: [], isCopy })
+    return isCopy ? result : JSON.stringify(result)
   } catch (error) {
     if (error instanceof StoreError) throw error
     throw new StoreError(
@@ -91,15 +76,16 @@ interface Walk {
   readonly ancestors: object[]
   /** For each ancestor, the name or index of the property that is being checked. */
   readonly names: (string | number)[]
-  readonly takesMinusZero: boolean
+  readonly isCopy: boolean
 }
 
-function check(value: unknown, walk: Walk): void {
-  if (value === null || typeof value === 'boolean' || typeof value === 'string') return
+/** Returns the value, or its copy. */
+function check(value: unknown, walk: Walk): unknown {
+  if (value === null || typeof value === 'boolean' || typeof value === 'string') return value
   if (typeof value === 'number') {
     if (!Number.isFinite(value)) throw notSerializable(walk, String(value))
-    if (Object.is(value, -0) && !walk.takesMinusZero) throw notSerializable(walk, '-0')
-    return
+    if (Object.is(value, -0) && !walk.isCopy) throw notSerializable(walk, '-0')
+    return value || 0
   }
   if (typeof value !== 'object') throw notSerializable(walk, kindOf(value))
   if (walk.ancestors.includes(value)) throw notSerializable(walk, 'a cycle')
@@ -112,10 +98,10 @@ function check(value: unknown, walk: Walk): void {
       }
     )
   }
-  checkProperties(value, walk)
+  return checkProperties(value, walk)
 }
 
-function checkProperties(value: object, walk: Walk): void {
+function checkProperties(value: object, walk: Walk): unknown {
   if (typeof Reflect.get(value, 'toJSON') === 'function')
     throw notSerializable(walk, 'an object with toJSON')
   if (Object.getOwnPropertySymbols(value).length > 0)
@@ -127,15 +113,24 @@ function checkProperties(value: object, walk: Walk): void {
   const prototype: unknown = Object.getPrototypeOf(value)
   if (!isArray && prototype !== Object.prototype && prototype !== null)
     throw notSerializable(walk, 'an instance of a class')
+  const result = (walk.isCopy ? (isArray ? [...value] : { ...value }) : value) as Record<
+    string | number,
+    unknown
+  >
   walk.ancestors.push(value)
   for (let index = 0; index < names.length; index++) {
     const name = isArray ? index : (names[index] as string)
-    const property = (value as Record<string | number, unknown>)[name]
+    const property = result[name]
     walk.names.push(name)
-    if (isArray || property !== undefined) check(property, walk)
+    const part = isArray || property !== undefined ? check(property, walk) : undefined
+    if (walk.isCopy) {
+      if (part === undefined) Reflect.deleteProperty(result, name)
+      else if (typeof part === 'object' || part === 0) result[name] = part
+    }
     walk.names.pop()
   }
   walk.ancestors.pop()
+  return result
 }
 
 function notSerializable({ names }: Walk, what: string): StoreError {
