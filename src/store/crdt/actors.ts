@@ -177,43 +177,38 @@ export class Actors {
       }
       return { actor: previous.actor, counter: previous.counter + 1 }
     }
-    const expectTrace = (trace: number): void => {
-      if (previous === undefined) return
-      const { actor, counter } = previous
-      this.#lastStates.set(entry(), { actor, counter: counter + 1, atMs: nowMs, trace })
-    }
-    const hasSucceeded = ({ actor, counter }: EditDot): boolean =>
-      this.#succeeded.get(actor + counter) === true
-    const noteSuccess = (): void => {
-      if (previous !== undefined) this.#succeeded.set(previous.actor + (previous.counter + 1), true)
-    }
-    const actorsMax = this.#peer.hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax
     const number = ++this.#edits
-    const { peerId } = this.#peer
+    const { peerId, hasRefused } = this.#peer
     const bylines: string[] = []
-    const stamp: Writer['stamp'] = (value, version, isNewEntry) => {
-      const stamped =
-        (isNewEntry ? this.#runs.stampFirst(number, version, value) : undefined) ??
-        this.#runs.stamp(tagOfPeer(peerId), number, version, value)
-      const tag = tagOf(stamped)
-      if (!bylines.some(byline => byline.startsWith(tag))) bylines.push(bylineOf(peerId, tag))
-      return stamped
-    }
     return {
       number,
-      stamp,
       bylines,
       peerId,
       device,
-      actorsMax,
+      actorsMax: hasRefused ? deviceActorsBesideRefusedMax : deviceActorsMax,
       retiresLate: this.#retiresLate,
       wallMs: nowMs,
       isPut,
       request,
       nextDot,
-      expectTrace,
-      hasSucceeded,
-      noteSuccess
+      stamp: (value, version, isNewEntry) => {
+        const stamped =
+          (isNewEntry ? this.#runs.stampFirst(number, version, value) : undefined) ??
+          this.#runs.stamp(tagOfPeer(peerId), number, version, value)
+        const tag = tagOf(stamped)
+        if (!bylines.some(byline => byline.startsWith(tag))) bylines.push(bylineOf(peerId, tag))
+        return stamped
+      },
+      expectTrace: trace => {
+        if (previous === undefined) return
+        const { actor, counter } = previous
+        this.#lastStates.set(entry(), { actor, counter: counter + 1, atMs: nowMs, trace })
+      },
+      hasSucceeded: ({ actor, counter }) => this.#succeeded.get(actor + counter) === true,
+      noteSuccess: () => {
+        if (previous !== undefined)
+          this.#succeeded.set(previous.actor + (previous.counter + 1), true)
+      }
     }
   }
 

@@ -53,8 +53,10 @@ export const WRITERS_NODE = '@w'
 const shortStamp = /^[\w-]{3}(?:[#-[\]-~]{40})?(?:\{\d{1,16}\})?$/
 /** A stored stamp that begins with `&ID`. */
 const stampWithId = /^&[#-[\]-~]{40}/
-/** A long form like `*k9TTk9TTZ`. It captures the tag, the run's last character and the version. */
-const stampOfCreation = /^\*([\w-]{4})\1([\w-])(\{\d+\})?$/
+/** A long form like `*k9TTk9TTZ`, with an optional schema version. */
+const stampOfCreation = /^\*([\w-]{4})\1[\w-](?:\{\d+\})?$/
+/** The length of that form without the version. */
+const creationLength = 10
 
 const base64 = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_'
 
@@ -92,26 +94,29 @@ export function compactStamps(root: PlainNode): void {
     for (const byline of bylines)
       if (byline > (byTag.get(tagIn(byline)) ?? '')) byTag.set(tagIn(byline), byline)
   const placed: string[] = []
-  /** The packed id of a tag's writer, if no earlier stamp has taken it. */
-  const take = (tag: string, fits: (packed: string) => boolean): string => {
-    const byline = byTag.get(tag)
-    const packed = byline && packedIn(byline)
-    if (!packed || !fits(packed)) return ''
-    byTag.delete(tag)
-    placed.push(byline)
-    return packed
-  }
-  const spelled = ([stamp, , timeMs]: Dotted): string => {
+  const spelled = (stamp: string, timeMs: number): string => {
     if (!stamp.startsWith('*')) return stamp
-    const tag = tagIn(stamp.slice(1))
-    const creation = stamp.startsWith(tag, 1 + tagLength) ? stampOfCreation.exec(stamp) : null
-    if (creation !== null && tag === creationTag(tag.slice(0, 2), timeMs))
-      return tag.slice(0, 2) + creation[2] + take(tag, () => true) + (creation[3] ?? '')
-    const packed = take(tag, each => tagOfPacked(each) === tag)
-    return packed === '' ? stamp : `&${packed}${stamp.slice(1 + tagLength)}`
+    const tag = stamp.slice(1, 1 + tagLength)
+    const digits = tag.slice(0, 2)
+    const isOfCreation = tag === creationTag(digits, timeMs) && stampOfCreation.test(stamp)
+    // The first stamp that can hold its writer's packed id takes it.
+    const byline = byTag.get(tag) ?? ''
+    let packed = byline && packedIn(byline)
+    if (packed && (isOfCreation || tagOfPacked(packed) === tag)) {
+      byTag.delete(tag)
+      placed.push(byline)
+    } else packed = ''
+    if (isOfCreation)
+      return digits + stamp.charAt(creationLength - 1) + packed + stamp.slice(creationLength)
+    return packed ? `&${packed}${stamp.slice(1 + tagLength)}` : stamp
   }
   for (const register of registersIn(root))
-    register[0] = register[0].map(value => [spelled(value), value[1], value[2], value[3]])
+    register[0] = register[0].map(value => [
+      spelled(value[0], value[2]),
+      value[1],
+      value[2],
+      value[3]
+    ])
   if (list === undefined || placed.length === 0) return
   const remaining: Dotted[] = []
   for (const [at, value] of list[0].entries()) {

@@ -324,7 +324,6 @@ export function dataTypeFormat<Value>(
     if (current !== undefined) mustKeepSources(of, current, version, value)
     const keepsReplaced = current && undo?.keepsReplaced(current, wanted, writer)
     const { isPut, retiresLate } = writer
-    const edit = { isPut, retiresLate, hybridTime: latestTimeOf(siblings) }
     // A field that this version does not know may be a set, which needs a dot.
     const mayGetUnknownFields = current === undefined && fields?.mayCarry() === true
     return edited(
@@ -335,7 +334,12 @@ export function dataTypeFormat<Value>(
       endings.length === 0 && !keepsReplaced ? editor : { ...editor, endings, keepsReplaced },
       // A value that is moved or put back gets its earlier counts and its unknown fields again.
       (after, dotted) => {
-        const counted = counts?.carriedInto(of, current, after, edit) ?? after
+        const counted =
+          counts?.carriedInto(of, current, after, {
+            isPut,
+            retiresLate,
+            hybridTime: latestTimeOf(siblings)
+          }) ?? after
         const whole = fields?.carriedInto(current, counted, dotted) ?? counted
         const withKeys = current && undo?.withKeysRestored?.(current, whole, writer, dotted)
         return undo?.restoredIn(current, withKeys ?? whole, writer) ?? whole
