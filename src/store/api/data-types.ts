@@ -65,7 +65,7 @@ export interface Edit {
   /** Says of a register's values whether they stay beside the new one, as conflicts. */
   readonly keepsReplaced?: ((values: readonly Dotted[]) => boolean) | undefined
   /** For error messages. */
-  readonly field?: string | undefined
+  readonly field?: string
   /**
    * Gives a register's new value its stamp. It is not set for an upgrade or inside `lastWriteWins`,
    * whose values are unstamped.

@@ -55,7 +55,6 @@ export function edited<Value>(
     peerId: writer.peerId,
     isNew: stored === undefined,
     keepsReplaced: writer.keepsReplaced,
-    field: undefined,
     stamp: stamp && (written => stamp(written, before.version, stored === undefined)),
     registerActor: '',
     upgraders
