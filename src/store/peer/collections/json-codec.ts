@@ -113,10 +113,8 @@ function checkProperties(value: object, walk: Walk): unknown {
   const prototype: unknown = Object.getPrototypeOf(value)
   if (!isArray && prototype !== Object.prototype && prototype !== null)
     throw notSerializable(walk, 'an instance of a class')
-  const result = (walk.isCopy ? (isArray ? [...value] : { ...value }) : value) as Record<
-    string | number,
-    unknown
-  >
+  let result = value as Record<string | number, unknown>
+  if (walk.isCopy) result = (isArray ? [...(value as unknown[])] : { ...value }) as typeof result
   walk.ancestors.push(value)
   for (let index = 0; index < names.length; index++) {
     const name = isArray ? index : (names[index] as string)
@@ -125,6 +123,7 @@ function checkProperties(value: object, walk: Walk): unknown {
     const part = isArray || property !== undefined ? check(property, walk) : undefined
     if (walk.isCopy) {
       if (part === undefined) Reflect.deleteProperty(result, name)
+      // The shallow copy has all other parts already. A 0 may have been -0.
       else if (typeof part === 'object' || part === 0) result[name] = part
     }
     walk.names.pop()
