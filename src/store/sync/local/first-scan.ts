@@ -9,6 +9,8 @@
 import { toMapKey } from '../../../dynamo/core/bytes/bytes.ts'
 import { listNameOf } from '../../../dynamo/core/ring/two-part-key.ts'
 import type { Clock } from '../../../dynamo/ports/clock.ts'
+import { isIn, type Span } from './spans.ts'
+import type { RowSource } from './zipped-rows.ts'
 
 /**
  * Limits for the bytes that the scan has buffered, counted over all lists together. If a row takes
@@ -19,7 +21,7 @@ const bytesMax = { watched: 128 * 1024 * 1024, other: 16 * 1024 * 1024 }
 /** A list that is shown later than this, after the index is complete, is read again too. */
 const retentionMs = 5000
 
-export interface ScannedRow {
+interface ScannedRow {
   /** The key as a string. */
   readonly name: string
   readonly key: Uint8Array
@@ -71,8 +73,21 @@ export class FirstScan {
     return this.#isScanComplete ? this.#lists?.get(toMapKey(list)) : undefined
   }
 
+  /** Those of {@link rowsOf} that lie in a span, in the order of a read. */
+  sourceOf(list: Uint8Array, span: Span, reverse: boolean): RowSource | undefined {
+    const rows = this.rowsOf(list)
+    return rows && within(rows, span, reverse)
+  }
+
   release(): void {
     this.#cancel?.()
     this.#lists = undefined
   }
+}
+
+async function* within(rows: readonly ScannedRow[], span: Span, reverse: boolean): RowSource {
+  const inSpan = rows.filter(({ name }) => isIn(span, name))
+  // A copy of each key, because callers get it.
+  const page = inSpan.map(({ name, key, value }) => ({ name, key: key.slice(), value }))
+  yield reverse ? page.reverse() : page
 }

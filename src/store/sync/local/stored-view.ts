@@ -39,7 +39,7 @@ import { valueRowsOf, withStoredValues } from '../../../dynamo/protocol/replica/
 import { intactPages, intactValues, readOrDamaged } from '../../engine/disk/intact-rows.ts'
 import type { CheckedRange } from '../../engine/input/options.ts'
 import { TimeSlice } from '../../engine/runtime/time-slice.ts'
-import type { FirstScan, ScannedRow } from './first-scan.ts'
+import type { FirstScan } from './first-scan.ts'
 import { decodeCached, wasDeletedBy, type CacheRow } from './cache-rows.ts'
 import type { OwnWrites } from './overlay.ts'
 import { isCovered, isIn, nextAfter, pageSpan, readSpan, spanOf, type Span } from './spans.ts'
@@ -54,7 +54,7 @@ export interface StoredLayers {
   /** Changes of cached copies that are on their way to the disk, by the name of their key. */
   readonly unwritten: ReadonlyMap<string, CacheRow>
   /** The cached copies that the start has just scanned, which need not be read again. */
-  readonly firstScan?: Pick<FirstScan, 'rowsOf'>
+  readonly firstScan?: Pick<FirstScan, 'sourceOf'>
   readonly clock: Clock
   /**
    * How far this device's clock is ahead of the servers'. A value is overdue only when it has
@@ -140,7 +140,7 @@ export class StoredView {
     visit: (item: Confirmed) => boolean,
     others: readonly Uint8Array[] = []
   ): Promise<void> {
-    const { unwritten, own, clock, isFullReplica } = this.#layers
+    const { unwritten, own, clock, isFullReplica, firstScan } = this.#layers
     const span = spanOf(range)
     const unwrittenRows = new Map(
       isFullReplica() ? [] : [...unwritten].filter(([name]) => isIn(span, name))
@@ -152,7 +152,10 @@ export class StoredView {
     ]
     const sources = [
       this.#scan(prefixes.row, range),
-      this.#cachedRows(range),
+      isFullReplica()
+        ? inOrder([], span, range.reverse)
+        : (firstScan?.sourceOf(range.list, span, range.reverse) ??
+          this.#scan(prefixes.kept, range)),
       inOrder(keys, span, range.reverse)
     ]
     const slice = new TimeSlice(clock)
@@ -209,14 +212,6 @@ export class StoredView {
     // `pageSpan` is the interval of this page alone, and `readSpan` includes the earlier pages.
     const isKnown = items.length > 0 || hasWritten || isCovered(spans, pageSpan(range, next))
     return isKnown ? { items, next, isWhole: isCovered(spans, readSpan(range, next)) } : undefined
-  }
-
-  #cachedRows(range: Omit<CheckedRange, 'limit'>): RowSource {
-    const { firstScan, isFullReplica } = this.#layers
-    const scanned = isFullReplica() ? [] : firstScan?.rowsOf(range.list)
-    return scanned === undefined
-      ? this.#scan(prefixes.kept, range)
-      : within(scanned, spanOf(range), range.reverse)
   }
 
   async *#scan(
@@ -310,13 +305,6 @@ export function hasValue(record: StoredRecord): boolean {
 
 export function itemOf(key: Uint8Array): Uint8Array {
   return partsOf(key)?.[1] ?? key
-}
-
-async function* within(rows: readonly ScannedRow[], span: Span, reverse: boolean): RowSource {
-  const inSpan = rows.filter(({ name }) => isIn(span, name))
-  // A copy of each key, because callers get it.
-  const page = inSpan.map(({ name, key, value }) => ({ name, key: key.slice(), value }))
-  yield reverse ? page.reverse() : page
 }
 
 async function* inOrder(keys: readonly Uint8Array[], span: Span, reverse: boolean): RowSource {
