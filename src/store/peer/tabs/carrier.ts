@@ -128,10 +128,7 @@ function reads(tab: Tab): SpecialCalls {
    * its latest *mark*. A mark is a barrier. The tab sends a number by `markWatch`, and the leader
    * returns that number in a patch once the watch shows all writes that were answered before.
    */
-  const watches = new Map<
-    string,
-    { readonly window: { limit: number } | undefined; mark: number }
-  >()
+  const watches = new Map<string, { resize(limit: number): void; mark: number }>()
   // Reads straight from the database, but only if the peer's code is slow to arrive and the caller
   // demands no quorum.
   const readEarlyIfSlow = async <Result>(
@@ -152,12 +149,35 @@ function reads(tab: Tab): SpecialCalls {
       attempt: () => Push<Item>
       showsWrites: true
     }) => Promise<void>,
-    window?: { limit: number }
+    window = { limit: 1 }
   ): AsyncIterable<Item> =>
     pulled<Item>(signal, async (push, signal) => {
-      const watch = { window, mark: 0 }
+      let hasLeader = false
+      /** The largest limit with which the database has been read. */
+      let readLimit = 0
+      let consumed: Promise<void> | undefined
+      // Each early patch is pushed only after the consumer has taken the one before. Nothing waits
+      // for the consumer to take the last early patch, because the leader's first patch replaces it
+      // anyway. No early patch may follow that one, or the screen would go back.
+      const showEarly = async (): Promise<void> => {
+        if (window.limit <= readLimit) return
+        readLimit = window.limit
+        for (const earlyPatch of (await tab.readEarly(read)) ?? []) {
+          await untilAborted([signal], async () => consumed)
+          if (hasLeader) return
+          consumed = push(earlyPatch)
+        }
+      }
+      let showing = showEarly()
+      // A window that grows is read again, so that the rest of a list does not wait for the engine.
+      const resize = (limit: number): void => {
+        window.limit = limit
+        showing = showing.then(showEarly).catch(ignore)
+      }
+      const watch = { resize, mark: 0 }
       watches.set(id, watch)
       const attempt = (): Push<Item> => {
+        hasLeader = true
         // A new leader does not know the barrier that this watch is waiting for, so it is sent
         // again. It must arrive after the watch, which is sent once this function has returned.
         if (watch.mark > 0)
@@ -165,14 +185,7 @@ function reads(tab: Tab): SpecialCalls {
         return push
       }
       try {
-        // Each early patch is pushed only after the consumer has taken the one before. Nothing
-        // waits for the consumer to take the last early patch, because the leader's first patch
-        // replaces it anyway.
-        let consumed: Promise<void> | undefined
-        for (const earlyPatch of (await tab.readEarly(read)) ?? []) {
-          await untilAborted([signal], async () => consumed)
-          consumed = push(earlyPatch)
-        }
+        await showing
         // `showsWrites` makes a new leader get this watch only after the writes that are sent
         // again. Otherwise its first result could lack an edit that is on the screen already.
         await follow({ signal, attempt, showsWrites: true })
@@ -208,9 +221,7 @@ function reads(tab: Tab): SpecialCalls {
       )
     },
     resizeWatch: (_, id, limit) => {
-      const { window } = watches.get(id) ?? {}
-      if (window !== undefined) window.limit = limit
-      tab.headStart.end()
+      watches.get(id)?.resize(limit)
       tab.unawaited(tab.calls.run('resizeWatch', [id, limit]))
     },
     markWatch: (_, id, mark) => {

@@ -61,8 +61,7 @@ test('an app that never pauses in its reads gets its engine after two seconds', 
 test.each<[string, (visit: Awaited<ReturnType<typeof reopened>>) => Promise<unknown>]>([
   ['a write', ({ page }) => listOf(page, 'tasks').put('b', 'new')],
   ['a sign-out', ({ page }) => page.forget()],
-  ['a get', ({ page }) => page.get('note')],
-  ['a window that grows', ({ draw }) => draw('tasks', 100)]
+  ['a get', ({ page }) => page.get('note')]
 ])('%s gets the engine at once', async (_, call) => {
   await using visit = await reopened()
   await visit.draw('tasks')
