@@ -169,13 +169,15 @@ describe('an abort', () => {
   test('of many writes begins none of those that wait', async () => {
     const cluster = await clusterOf(3)
     const keys = Array.from({ length: 300 }, (_, index) => `k${index}`)
-    const outcomes = await cluster.ask(ada, peer => {
+    const outcomes = await cluster.ask(ada, async peer => {
       const aborting = new AbortController()
       const puts = keys.map(key =>
         peer
           .put(key, undefined, 'v', { signal: aborting.signal })
           .catch((error: unknown) => (error as StoreError).outcome)
       )
+      // The first puts leave in a microtask, so that they can share pages.
+      await Promise.resolve()
       aborting.abort()
       return Promise.all(puts)
     })
