@@ -133,7 +133,7 @@ export class Workload {
       if (served === simulatedInFlightMax + 1) this.#checks.tookTooMany(peer)
     }
     for (let number = 0; number < this.#profile.crowd; number++)
-      this.put(peer, crowdedKey, this.freshValue(), NOTHING, this.#profile.wMin, answered)
+      this.put(peer, crowdedKey, this.freshValue(), NOTHING, { w: this.#profile.wMin }, answered)
   }
 
   /** True when all calls were made and answered. */
@@ -237,9 +237,8 @@ export class Workload {
     key: string,
     value: string | undefined,
     known: Knowledge,
-    quorum: number,
-    done: (answer: PutAnswer, write: TrueWrite) => void,
-    sloppy?: boolean
+    { w, sloppy }: { readonly w: number; readonly sloppy?: boolean },
+    done: (answer: PutAnswer, write: TrueWrite) => void
   ): void {
     const request = requestOf(
       this.#cluster.nextRequest(peer),
@@ -247,7 +246,7 @@ export class Workload {
     )
     const markers = known.context.writes.filter(isExpiryMarker).length
     const write = this.#history.begin(request, key, value, known.seen, markers)
-    this.attempt(peer, write, known, quorum, answer => done(answer, write), sloppy)
+    this.attempt(peer, write, known, w, answer => done(answer, write), sloppy)
   }
 
   attempt(
@@ -342,7 +341,7 @@ class Client {
     workload.get(peer, key, workload.profile.replicas, true, (answer, record) => {
       if (answer.status !== 'ok' || record === undefined) return done()
       const known = { context: answer.context, seen: workload.pastOf(record) }
-      workload.put(peer, key, workload.freshValue(), known, this.#drawW(), done)
+      workload.put(peer, key, workload.freshValue(), known, { w: this.#drawW() }, done)
     })
   }
 
@@ -401,7 +400,7 @@ class Client {
 
   #write(peer: PeerId, key: string, known: Knowledge, value: string | undefined): void {
     this.#openWrites = 1
-    this.#workload.put(peer, key, value, known, this.#drawW(), (answer, write) =>
+    this.#workload.put(peer, key, value, known, { w: this.#drawW() }, (answer, write) =>
       this.#onWriteAnswered(write, known, answer, 0)
     )
   }
@@ -409,7 +408,7 @@ class Client {
   /** The puts of a page share their quorum. Some delete, and some are blind. */
   #writePage(peer: PeerId): void {
     const workload = this.#workload
-    const [w, sloppy] = [this.#drawW(), workload.sloppy()]
+    const quorum = { w: this.#drawW(), sloppy: workload.sloppy() }
     const keys = workload.listKeys.slice(this.#random.below(workload.listKeys.length - 1))
     this.#openWrites = keys.length
     for (const key of keys) {
@@ -422,9 +421,8 @@ class Client {
         key,
         dice === 1 ? undefined : workload.freshValue(),
         known,
-        w,
-        answered,
-        sloppy
+        quorum,
+        answered
       )
     }
   }

@@ -373,7 +373,7 @@ export class ReplicaOperations extends Machine<ReplicaOperationsDependencies> {
     // A key without a row may just have lost its tombstone to reaping. The context of that
     // tombstone is remembered for a while, and then stands in for the copy.
     const copy = row?.record ?? this.dependencies.reaped.contextOf(write.key) ?? emptyRecord
-    const isSeen = ({ dot }: Sibling<ValueSize>): boolean => covers(write.seen.context, dot)
+    const isSeen = ({ dot }: Sibling): boolean => covers(write.seen.context, dot)
     if (write.isConditional === true && !copy.siblings.every(isSeen)) return 'outdated'
     const next = this.#nextEpochAndCounter(row, copy.context, usedDots(write.seen, graves))
     if (next === undefined) return 'wait'

@@ -239,7 +239,7 @@ export class Updates {
       // A silent coordinator may have stored the draft before another one refused it.
       const shownDraft = { requests: () => [storedRequest(firstId, value)], drop: () => undefined }
       return this.#readAndWrite(key, { ...update, shownDraft }, request, lock).catch(
-        (later: unknown) => Promise.reject(asIndeterminate(later))
+        throwAsIndeterminate
       )
     }
     const result = writeResult(this.#run, key, seen, written)
@@ -720,10 +720,10 @@ function isPutCall({ waitPolicy }: UpdateCall): boolean {
   return waitPolicy === 'if-known'
 }
 
-function asIndeterminate(error: unknown): unknown {
-  if (!isStoreError(error) || error.outcome !== 'none') return error
+function throwAsIndeterminate(error: unknown): never {
+  if (!isStoreError(error) || error.outcome !== 'none') throw error
   const message = 'The put has failed, but an earlier attempt of it may be stored: see the cause.'
-  return new StoreError(error.code, message, { outcome: 'indeterminate', cause: error })
+  throw new StoreError(error.code, message, { outcome: 'indeterminate', cause: error })
 }
 
 function attemptKey(key: Uint8Array, id: RequestId): string {
