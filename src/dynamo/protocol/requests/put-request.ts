@@ -145,10 +145,10 @@ export class PutRequest extends Machine<PutRequestDependencies> {
   /** True if a coordinator vanished without an answer, or replicated before its own disk failed. */
   #mayHaveWritten = false
   /**
-   * The refusal that the caller gets if the put fails. `list-full`, `rejected` and `outdated` are stored here,
-   * and fail the put at once (`#onRefusal`). `quorum` and `too-many-siblings` are stored here while
-   * a second owner is asked, so that one malicious owner cannot block the put. If that second owner
-   * acknowledges the put, it succeeds after all.
+   * The refusal that the caller gets if the put fails. A final one is stored here, and fails the put
+   * at once (`#onRefusal`). `quorum` and `too-many-siblings` are stored here while a second owner is
+   * asked, so that one malicious owner cannot block the put. If that second owner acknowledges the
+   * put, it succeeds after all.
    */
   #decisiveRefusal: { readonly from: PeerId; readonly answer: PutAnswer } | undefined
   /**

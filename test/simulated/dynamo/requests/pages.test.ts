@@ -224,6 +224,22 @@ test('a caller that stops waiting for one put still gets the others', async () =
   expect(ended).toMatchObject([{ reason: { code: 'ERR_ABORTED' } }, { status: 'fulfilled' }])
 })
 
+test.each([2, 5])(
+  'a batch arrives over a link of %i kB a second, too slow for a page',
+  async bytesPerMs => {
+    const cluster = await guardedCluster(1)
+    const device = await cluster.client(own('list'))
+    cluster.network.lines.set(device, { bytesPerMs, distanceMs: 100 })
+    await cluster.ask(device, peer =>
+      peer.batch(
+        batch => keysOf(150).forEach(key => batch.put(['list', key], null, 'x'.repeat(500))),
+        { until: 'saved here' }
+      )
+    )
+    expect(await cluster.runUntil(() => cluster.keys(ada).length === 150, 600_000)).toBe(true)
+  }
+)
+
 describe('a server of the release before', () => {
   test.each(['coordinator', 'second'] as const)('gets single puts as the %s', async role => {
     const older = (await ring())[role]
