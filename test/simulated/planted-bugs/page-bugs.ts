@@ -69,6 +69,14 @@ export const pageBugs: readonly PlantedBug[] = [
     foundBy: byNewEntries
   },
   {
+    name: 'guess-passes-a-check',
+    breaks: 'a user who may only add entries overwrites one',
+    file: 'store/peer/collections/entry-write.ts',
+    find: 'round.isGuess && format.check',
+    replace: 'round.isGuess && format.sealed',
+    foundBy: byNewEntries
+  },
+  {
     name: 'refused-guess-is-not-superseded',
     breaks: 'a put counts twice after a coordinator was silent',
     file: 'store/sync/requests/update.ts',

@@ -175,6 +175,8 @@ export class EntryWrite<Value> {
     const hasRunChange = this.#writer !== undefined
     if (name !== undefined && !hasRunChange && format.contains(siblings, name))
       return { ...plan, value: format.merge(siblings), isMergedByReaders: true }
+    // A `check` judges a put only once, and must not take an edit for a new entry.
+    if (round.isGuess && format.check) return { ...plan, value: undefined }
     if (isDraft === true) {
       const value = this.#draftValue(round)
       const expiresAtMs = this.#expiryAfterUndo?.(siblings) ?? plan.expiresAtMs

@@ -117,7 +117,10 @@ export interface UpdateRound {
    * before the real round.
    */
   readonly isDraft?: boolean
-  /** True for a draft that takes the key to be absent, and is written only if that is so. */
+  /**
+   * True for a draft that takes the key to be absent, and is written only if that is so. An answer
+   * without a value declines.
+   */
   readonly isGuess?: true
   /**
    * If set, the round is an *offer*, whose answer is ignored: the owners have not answered yet, and
@@ -226,7 +229,11 @@ export class Updates {
   ): Promise<PutResult> {
     this.#run.tickets?.mustGrant('read', key)
     const plan = this.#plan({ record: emptyRecord }, [], request)
-    const write = await update.decide({ siblings: [], plan, isDraft: true, isGuess: true })
+    // An error may be due to the guess. If it is not, the round after the read throws it again.
+    const write = await update
+      .decide({ siblings: [], plan, isDraft: true, isGuess: true })
+      .catch(() => undefined)
+    if (write?.value === undefined) return this.#readAndWrite(key, update, request, lock)
     const { value, requestId: firstId, expiresAtMs } = write
     const seen = this.#seenBy(write, request)
     let written: PutOutcome

@@ -18,6 +18,9 @@ import { syncDoc } from '../../../../src/entry/yjs.ts'
 import { equalBytes } from '../../../../src/dynamo/core/bytes/bytes.ts'
 import { listPrefix } from '../../../../src/dynamo/core/ring/two-part-key.ts'
 import { Rights } from '../../../../src/dynamo/protocol/access/rights.ts'
+import { Io } from '../../../../src/dynamo/protocol/machine/io.ts'
+import type { MessageOf } from '../../../../src/dynamo/protocol/wire/messages.ts'
+import { answersIn, putsIn } from '../../../../src/dynamo/protocol/wire/pages.ts'
 import { keyBytes } from '../../../../src/store/support/key-input.ts'
 import { TicketHolder } from '../../../../src/store/engine/access/ticket-holder.ts'
 import { temporaryFolder } from '../../../setup/peers.ts'
@@ -50,9 +53,22 @@ type Calls = Readonly<Record<string, (device: Device) => Promise<boolean>>>
 function skipOwnChecks() {
   const own = vi.spyOn(TicketHolder.prototype, 'grants').mockReturnValue(true)
   const rights = vi.spyOn(Rights.prototype, 'fromClient')
-  onTestFinished(() => void [own.mockRestore(), rights.mockRestore()])
+  const replies = vi.spyOn(Io.prototype, 'send')
+  onTestFinished(() => void [own, rights, replies].map(spy => spy.mockRestore()))
+  /** A page passes if one of its keys has a grant, and the others are refused one by one. */
+  const isRefusedIn = (page: MessageOf<'forward-put'>, key: Uint8Array): boolean => {
+    const at = putsIn(page).findIndex(put => equalBytes(put.key, key))
+    return replies.mock.calls.some(
+      ([, reply]) =>
+        reply.type === 'put-result' &&
+        reply.id === page.id &&
+        answersIn(reply)[at]?.status === 'forbidden'
+    )
+  }
   return ({ peer }: Device, key: Uint8Array) =>
     rights.mock.calls.some(([from, message], at) => {
+      if (from === peer.peerId && message.type === 'forward-put' && message.more.length > 0)
+        return isRefusedIn(message, key)
       const named = 'key' in message ? message.key : 'list' in message ? message.list : undefined
       const isRefused = rights.mock.results[at]?.value === undefined
       return isRefused && from === peer.peerId && named !== undefined && equalBytes(named, key)

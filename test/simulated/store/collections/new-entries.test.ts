@@ -4,6 +4,7 @@ import type { PeerId } from '../../../../src/dynamo/core/identifiers.ts'
 import { prng } from '../../../../src/dynamo/core/prng.ts'
 import type { Message } from '../../../../src/dynamo/protocol/wire/messages.ts'
 import { Cluster } from '../../../../src/simulation/cluster/cluster.ts'
+import type { EntryCheck } from '../../../../src/store/api/collections.ts'
 import type { Peer } from '../../../../src/store/api/peer.ts'
 import { counter } from '../../../../src/store/crdt/data-types.ts'
 
@@ -53,6 +54,18 @@ test('stores nothing over an entry whose expiry it does not name', async () => {
   const expiresAt = 4_000_000_000_000
   await cluster.ask(other, peer => counts(peer).put('n', 3, { expiresAt }))
   await expect(put('n', 5)).rejects.toMatchObject({ outcome: 'none' })
+  expect(await stored('n')).toBe(3)
+})
+
+test('is judged by a check as the edit that it is', async () => {
+  const { cluster, writer, other, put, stored } = await ring()
+  await put('n', 3, other)
+  const check: EntryCheck = ({ siblings }) => {
+    if (siblings?.length !== 0) throw new Error('You may only add entries.')
+  }
+  await expect(
+    cluster.ask(writer, peer => peer.collection('counts', { of: counter(), check }).put('n', 5))
+  ).rejects.toThrow('You may only add entries.')
   expect(await stored('n')).toBe(3)
 })
 
