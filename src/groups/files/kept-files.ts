@@ -160,14 +160,17 @@ async function unchangedFiles(
   const { named, recordKeys = {} } = await changeMemory(stored => stored ?? empty).catch(
     () => empty
   )
-  // Ada has deleted her only photo, and the relay has then lost its disk. The empty album fits
-  // `needed`, but the photo may be in the bin.
-  const hasNewAlbum = albums.some(({ state }) => state.version === '')
-  if (hasNewAlbum && filesOf(named).some(name => !needed.has(name))) return undefined
   const recorded = Object.entries(recordKeys).filter(([name]) => !needed.has(name))
   const names = new Set([...needed, ...recorded.map(([name]) => name)])
-  const areKept = (digest: string): boolean => albums.every(({ state }) => state.digest === digest)
-  if (![needed, names].map(each => digestOfNames(each)).some(areKept)) return undefined
+  // Ada has deleted her only photo, and the relay has then lost its disk. The empty album fits
+  // `needed`, but the photo may be in the bin. So a new album must have all that was once named.
+  const hasNewAlbum = albums.some(({ state }) => state.version === '')
+  const areKept = (files: ReadonlySet<string>): boolean => {
+    if (hasNewAlbum && filesOf(named).some(name => !files.has(name))) return false
+    const digest = digestOfNames(files)
+    return albums.every(({ state }) => state.digest === digest)
+  }
+  if (![needed, names].some(areKept)) return undefined
   // A record never changes. So it keeps its files until it has expired or was erased.
   return readAlone(peer, async () => {
     for (const [, key] of recorded)

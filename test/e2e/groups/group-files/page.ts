@@ -31,12 +31,18 @@ PublicPeer.prototype.keys = new Proxy(Reflect.get(PublicPeer.prototype, 'keys'),
     return listKeys.apply(peer, given)
   }
 })
-/** How many entries `needed` has looked at since the page was loaded. */
+/** How many entries the feed has given to the index since the page was loaded. */
 let entriesRead = 0
-const photoOf = (value: FileReference | null) => {
-  entriesRead += 1
-  return value
-}
+PublicPeer.prototype.changes = new Proxy(Reflect.get(PublicPeer.prototype, 'changes'), {
+  apply: async function* (follow, peer, given: Parameters<Peer['changes']>) {
+    for await (const page of follow.apply(peer, given)) {
+      entriesRead += page.changes.length
+      yield page
+    }
+  }
+})
+/** A function that uses no variable, so that a later visit can trust its stored index. */
+const photoOf = (value: FileReference | null) => value
 async function needed(peer: Peer) {
   if (query.has('isOld')) return []
   if (query.has('hasIndex')) return neededFilesOf(photosOf(peer), photoOf)
